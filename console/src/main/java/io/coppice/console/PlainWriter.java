@@ -24,6 +24,13 @@ final class PlainWriter extends PrintWriter {
     println();
   }
 
+  /** Replaces the line that the cursor is in, and returns to its start. */
+  void redraw(String line) {
+    String text = "\r" + PlainText.line(line) + "\r";
+    super.write(text, 0, text.length());
+    flush();
+  }
+
   @Override
   public void write(int character) {
     write(Character.toString(character));

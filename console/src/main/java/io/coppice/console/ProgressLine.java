@@ -16,7 +16,7 @@ public final class ProgressLine implements AutoCloseable {
   private static final long INTERVAL_NANOS = 200_000_000L;
   private static final int BAR_WIDTH = 30;
 
-  private final PrintWriter terminal;
+  private final PlainWriter terminal;
   private final String what;
   private final boolean isTerminal;
   private final long started = System.nanoTime();
@@ -28,7 +28,7 @@ public final class ProgressLine implements AutoCloseable {
    * @param what the task, such as {@code batches of 20}
    */
   public ProgressLine(PrintWriter terminal, String what) {
-    this.terminal = terminal;
+    this.terminal = terminal instanceof PlainWriter plain ? plain : new PlainWriter(terminal);
     this.what = what;
     this.isTerminal = System.console() != null && System.console().isTerminal();
   }
@@ -43,8 +43,7 @@ public final class ProgressLine implements AutoCloseable {
       return;
     }
     String line = line(fraction);
-    terminal.print("\r" + line + " ".repeat(Math.max(0, width - line.length())));
-    terminal.flush();
+    terminal.redraw(line + " ".repeat(Math.max(0, width - line.length())));
     width = line.length();
     due = System.nanoTime() + INTERVAL_NANOS;
   }
@@ -67,8 +66,7 @@ public final class ProgressLine implements AutoCloseable {
    */
   public void wipe() {
     if (width > 0) {
-      terminal.print("\r" + " ".repeat(width) + "\r");
-      terminal.flush();
+      terminal.redraw(" ".repeat(width));
       width = 0;
       due = 0;
     }
