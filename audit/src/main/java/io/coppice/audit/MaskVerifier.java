@@ -43,7 +43,11 @@ final class MaskVerifier implements AutoCloseable {
     this.masks = new PeekingCursor(source.read(run, Topic.MASKS, partition));
   }
 
-  /** The mask that was read last. */
+  boolean hasNext() {
+return masks.peek().isPresent();
+}
+
+/** The mask that was read last. */
   MaskPublished published() {
     return published;
   }

@@ -406,8 +406,10 @@ public final class RunVerifier {
             "aggregatesDigest",
             "The digest does not match the last round's aggregates.");
       }
-      if (lastRound >= recomputedFrom) {
-        sums.checkEnd();
+      if (masks.published() == null && masks.hasNext()) {
+        begin(); // the run was finished before its first round
+      }
+      if (lastRound >= recomputedFrom || rounds == 0) { sums.checkEnd();
         checkpoints.checkEnd();
       }
       masks.checkEnd();

@@ -58,6 +58,9 @@ final class ResultCommand implements Callable<Integer> {
     try (OpenLog open = log.open()) {
       RunView view = finished(open);
       RunDefinition run = view.run();
+if (view.lastClosedRound() < 0) {
+throw UserError.failed("Run %s has no model: it was finished before a round closed.", run.id());
+}
       if (data != null && !run.isComputable()) {
         throw UserError.badInput(
             "Coppice has no layers for the network of run %s, so it cannot test it on --data.",
@@ -120,7 +123,7 @@ final class ResultCommand implements Callable<Integer> {
                 .toList())
         .stream()
         .filter(view -> view.finished().isPresent())
-        .reduce((older, newer) -> newer)
+        .reduce((older, newer) -> newer.lastClosedRound() < 0 ? older : newer)
         .orElseThrow(
             () ->
                 UserError.failed(

@@ -323,7 +323,7 @@ public final class EdgeAgent implements Supervised.Work {
   /** A finished run is followed to its last model, which may still have to be evaluated. */
   private boolean isOver() {
     return end != null
-        && follower.model().filter(model -> model.nextRound() >= end.getRounds()).isPresent();
+        && (end.getRounds() == 0 || follower.model().filter(model -> model.nextRound() >= end.getRounds()).isPresent());
   }
 
   private void join() {
@@ -363,7 +363,7 @@ public final class EdgeAgent implements Supervised.Work {
   }
 
   private void catchUp() throws InterruptedException {
-    while (!stopped && !follower.isCaughtUp()) {
+    while (!stopped && !follower.isCaughtUp() && !isOver()) {
       poll();
     }
     if (open != null && open.getParticipants().contains(identity.agentId())) {

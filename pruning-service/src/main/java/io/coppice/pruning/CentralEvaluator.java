@@ -102,7 +102,7 @@ final class CentralEvaluator extends RunWorker {
   }
 
   private void evaluateIfDue(int round) {
-    boolean isLast = follower.state().isOver() && round == follower.state().lastRound();
+    boolean isLast = round >= 0 && follower.state().isOver() && round == follower.state().lastRound();
     if (!(isLast || run.isEvaluated(round)) || isStopped() || !evaluated.add(round)) {
       return;
     }

@@ -165,7 +165,7 @@ final class RunCoordinator {
    */
   void advance(long at) {
     RunProgress progress = state.progress();
-    if (mask == null || state.phase() == Phase.DEFINED) {
+    if ((mask == null && !state.isOver()) || state.phase() == Phase.DEFINED) {
       return;
     }
     if (progress.getDeadlineAt() != null && at >= progress.getDeadlineAt()) {

@@ -68,10 +68,10 @@ import java.util.stream.Stream;
  *  Excluded may come in any phase after DEFINED, until the last round is closed. No round asks the agent
  *  until it is readmitted.
  *
- *  Stopped may also finish the run early, once round 0 is closed. An open round is then abandoned.
+ *  Stopped may also finish the run early, even before its first round. An open round is then abandoned.
  *  It may never get its quorum, and the run would otherwise wait for it forever:
  *
- *  ROUND_OPEN, UNBLINDING or WAITING_FOR_MASK --Stopped, finishes--> FINISHING
+ *  STARTING, ROUND_OPEN, UNBLINDING or WAITING_FOR_MASK --Stopped, finishes--> FINISHING
  *
  *  FINISHING lasts until the aggregates of the last round are there, because RunFinished has their
  *  digest.
@@ -199,6 +199,11 @@ public final class RunState {
       case ROUND_OPEN, UNBLINDING -> round() - 1;
       case WAITING_FOR_MASK, FINISHING, FINISHED -> round();
     };
+  }
+
+  /** Without initial pruning. A run that ends with none has no model. */
+  public int closedRounds() {
+    return Math.max(0, lastClosedRound() + 1);
   }
 
   /** The run's last round. An early end makes it an earlier one than the definition says. */
@@ -644,13 +649,7 @@ public final class RunState {
     return switch (action) {
       case STOP -> duplicateIf(isStopped(), "Run %s is already stopped.", run.id());
       case RESUME -> duplicateIf(!isStopped() && !mayStart, "Run %s is not stopped.", run.id());
-      case FINISH ->
-          lastClosedRound() >= 0
-              ? Optional.empty()
-              : fault(
-                  RejectReason.EARLY,
-                  "Run %s has no result yet: it must close round 0 before it can finish.",
-                  run.id());
+      case FINISH -> Optional.empty();
       case EXCLUDE -> exclusionRefusal(agentId);
       case READMIT -> readmissionRefusal(agentId);
     };
@@ -750,10 +749,9 @@ public final class RunState {
 
   private void finish(RunFinished finished) {
     expect(
-        phase() == Phase.FINISHING && finished.getRounds() == lastRound() + 1,
+        phase() == Phase.FINISHING && finished.getRounds() == closedRounds(),
         "rounds",
-        "The run must finish once, after %d rounds.",
-        lastRound() + 1);
+        "The run must finish once, after %d rounds.", closedRounds());
     expectLink(finished.getPreviousDigest());
     expect(
         finished.getDigest().equals(ContentDigest.of(run.id(), finished)),
@@ -894,8 +892,7 @@ public final class RunState {
    */
   public RunFinished finishing(Instant at, ByteBuffer aggregatesDigest) {
     RunFinished finished =
-        new RunFinished(
-            lastRound() + 1,
+        new RunFinished(closedRounds(),
             at,
             progress.getLastDigest(),
             progress.getEventsDigest(),

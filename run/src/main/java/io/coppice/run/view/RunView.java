@@ -321,8 +321,10 @@ public final class RunView implements AutoCloseable {
   /** Whether the last round is closed and evaluated, and its mask decided. */
   public boolean isComplete() {
     int last = lastRound();
-    return finished != null
-        && rounds.get(last).evaluated != null
+    if (finished == null || last < 0) {
+return finished != null;
+}
+return rounds.get(last).evaluated != null
         && (!run.newMaskAfter(last) || masks.containsKey(last + 1));
   }
 
