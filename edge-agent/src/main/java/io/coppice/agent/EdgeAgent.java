@@ -247,11 +247,13 @@ public final class EdgeAgent implements Supervised.Work {
         new TransactionalWriter(log.cluster(), transactionalId(), run.id())) {
       writer = explaining;
       writer.begin();
-      sendMetric(
-          Absence.of(
-              run, identity.agentId(), reason, Optional.of(identity.key().pair().getPrivate())));
+      tell(Optional.of(reason));
       writer.commit();
     }
+  }
+
+  private void tell(Optional<AbsenceReason> reason) {
+    Absence.tell(writer, log, run, identity.agentId(), reason, identity.key().pair().getPrivate());
   }
 
   /** The agent's name comes first, so ACLs can grant it by prefix. No name contains a dot. */
@@ -341,6 +343,7 @@ public final class EdgeAgent implements Supervised.Work {
             .setCostProfile(profile)
             .setPublicKey(identity.publicKey())
             .build());
+tell(Optional.empty());
     writer.commit();
     LOG.info(
         "agent {} joined run {} with {} samples",
@@ -435,8 +438,7 @@ public final class EdgeAgent implements Supervised.Work {
     long bytesUp = writer.bytesWritten() - before;
     long bytesDown = follower.bytesRead() - bytesDownReported;
     bytesDownReported = follower.bytesRead();
-    sendMetric(
-        AgentRound.newBuilder()
+    writer.sendMetric(log.serdes(), AgentRound.newBuilder()
             .setRound(update.round())
             .setAgentId(identity.agentId())
             .setTrainSeconds(records.submission().getTrainSeconds())
@@ -464,25 +466,19 @@ public final class EdgeAgent implements Supervised.Work {
 
   private void reportProgress(InitialPruningProgress progress) {
     writer.begin();
-    sendMetric(progress);
+    writer.sendMetric(log.serdes(), progress);
     writer.commit();
   }
 
   private void evaluate(FoldedRound round) {
     RoundEvaluated result = work.evaluate(round);
     writer.begin();
-    sendMetric(result);
+    writer.sendMetric(log.serdes(), result);
     writer.commit();
     metrics.evaluated(result);
   }
 
-  private void sendMetric(Object event) {
-    writer.sendByRun(
-        Topic.METRICS,
-        log.serdes().metrics,
-        run.id(),
-        MetricEntry.newBuilder().setRunId(run.id()).setEvent(event).build());
-  }
+  
 
   private final class Watcher implements RunFollower.Listener {
 

@@ -118,11 +118,7 @@ final class CentralEvaluator extends RunWorker {
     RoundEvaluated event =
         EvaluationRecords.toLog(run, round, NAME, result, fold.mask().density(), start);
     writer.begin();
-    writer.sendByRun(
-        Topic.METRICS,
-        log.serdes().metrics,
-        run.id(),
-        MetricEntry.newBuilder().setRunId(run.id()).setEvent(event).build());
+    writer.sendMetric(log.serdes(), event);
     // In the same transaction: a successor that finds the evaluation need not ask again.
     patience.take(event).ifPresent(this::finish);
     writer.commit();

@@ -1,5 +1,6 @@
 package io.coppice.relay;
 
+import io.coppice.schemas.AgentPresent;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -150,7 +151,8 @@ final class WriteChecks {
               ? evaluated.getEvaluator()
               : Partners.EVALUATOR;
       case AgentAbsent absent -> absent.getAgentId();
-      default -> "nobody";
+      case AgentPresent present -> present.getAgentId();
+default -> "the operator"; // no partner can have this name
     };
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.run.log;
 
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RecordSerde;
@@ -58,6 +60,11 @@ public final class TransactionalWriter implements AutoCloseable {
   public <T extends SpecificRecord> void sendByRun(
       Topic topic, RecordSerde<T> serde, String key, T record) {
     send(topic, LogKeys.runPartition(runId, partitions(topic)), serde, key, record);
+  }
+
+  /** Adds an event of the topic {@code metrics} to the transaction. */
+  public void sendMetric(LogSerdes serdes, SpecificRecord event) {
+    sendByRun(Topic.METRICS, serdes.metrics, runId, new MetricEntry(runId, event));
   }
 
   /** Adds a record of a topic by shard to the transaction. */

@@ -16,8 +16,11 @@ import java.util.TreeMap;
  * @param missing why agents and keepers are missing, by name, such as {@code has not joined}; empty
  *     once the run is finished
  * @param next what comes next, or what the operator can do, as a sentence; may be empty
+ * @param versions the agents that have each version of Coppice, as a list for people
  */
-public record RunStatus(String doing, SortedMap<String, String> missing, String next) {
+public record RunStatus(String doing, SortedMap<String, String> missing, String next, SortedMap<String, String> versions) {
+
+private static final int NAMED_AT_MOST = 12;
 
   /** What the run is doing, and who is missing, as one line. */
   @Override
@@ -28,7 +31,9 @@ public record RunStatus(String doing, SortedMap<String, String> missing, String 
   }
 
   public static RunStatus of(RunView run) {
-    return new RunStatus(doing(run), missing(run), next(run));
+    SortedMap<String, String> versions = new TreeMap<>();
+run.versions().forEach((version, agents) -> versions.put(version, Figures.list(agents, NAMED_AT_MOST)));
+return new RunStatus(doing(run), missing(run), next(run), versions);
   }
 
   private static String doing(RunView run) {
@@ -75,7 +80,13 @@ public record RunStatus(String doing, SortedMap<String, String> missing, String 
       run.missingAgents().forEach(agent -> missing.put(agent, "has not joined"));
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
-      run.excluded()
+      // A partner's agent and keeper often have the same reason.
+for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
+if (run.run().partnersOf(List.of(agent)).stream().anyMatch(partner -> missing.get(agent).equals(missing.get(partner)))) {
+missing.remove(agent);
+}
+}
+run.excluded()
           .forEach(
               (agent, event) ->
                   missing.put(
@@ -97,7 +108,8 @@ public record RunStatus(String doing, SortedMap<String, String> missing, String 
       }
       case STOPPED -> "'coppice run resume' resumes it.";
       case VOID -> "Start a new run with partners that you trust.";
-      case DEFINED, FINISHED -> "";
+      case FINISHED -> run.isArchived() ? "Its evidence is archived." : "";
+case DEFINED -> "";
     };
   }
 

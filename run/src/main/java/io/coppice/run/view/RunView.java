@@ -1,5 +1,9 @@
 package io.coppice.run.view;
 
+import io.coppice.schemas.AgentPresent;
+import java.util.stream.Stream;
+import io.coppice.schemas.RunArchived;
+import java.util.stream.Collectors;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
@@ -121,7 +125,11 @@ public final class RunView implements AutoCloseable {
   /** Why agents are in trouble, until they contribute or join again. */
   private final SortedMap<String, String> troubles = new TreeMap<>();
 
-  private RoundOpened opened;
+  /** By agent or keeper. */
+private final Map<String, String> versions = new HashMap<>();
+
+private boolean isArchived;
+private RoundOpened opened;
   private RunStopped stopped;
   private RunStopped earlyEnd;
   private RunFinished finished;
@@ -294,7 +302,14 @@ public final class RunView implements AutoCloseable {
           absent.put(event.getAgentId(), new Absent(event, at));
         }
       }
-      default -> throw new IllegalStateException("unknown metric");
+      case AgentPresent event -> {
+absent.remove(event.getAgentId());
+if (LogKeys.isName(event.getAgentId()) && event.getVersion().matches("[ -~]{1,64}")) {
+versions.put(event.getAgentId(), event.getVersion());
+}
+}
+case RunArchived _ -> isArchived = true;
+default -> throw new IllegalStateException("unknown metric");
     }
   }
 
@@ -365,6 +380,17 @@ return rounds.get(last).evaluated != null
         .filter(a -> a.at() > joinedAt.getOrDefault(a.statement().getAgentId(), Long.MIN_VALUE))
         .map(Absent::statement)
         .toList();
+  }
+
+  /** The agents that have each version of Coppice. The oldest ones do not say theirs. */
+  SortedMap<String, List<String>> versions() {
+    return Stream.concat(agents().stream(), missingAgents().stream().filter(versions::containsKey))
+        .collect(Collectors.groupingBy(agent -> versions.getOrDefault(agent, "unknown"), TreeMap::new, Collectors.toList()));
+  }
+
+  /** Whether the operator has moved the run's evidence out of the log. */
+  public boolean isArchived() {
+    return isArchived && finished != null;
   }
 
   /** Agents that no later round asks, by id. */
