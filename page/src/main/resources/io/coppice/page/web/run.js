@@ -185,7 +185,7 @@ const seconds = (letter = ' ') => (letter === ' ' ? 0 : 2 ** ((letter.charCodeAt
 /** Agents that need attention now, even if an earlier round is pinned. */
 function troubles(live, status, { waiting }) {
   const missing = Object.entries(status.missing);
-  const isWaiting = waiting?.round >= 0 && waiting.missing.length > 0;
+  const isWaiting = waiting?.round >= 0 && (waiting.missing.length > 0 || waiting.unblinding);
   if (missing.length === 0 && !isWaiting) return nothing;
   const more = status.missingNames - missing.length;
   return html`
@@ -198,7 +198,8 @@ function troubles(live, status, { waiting }) {
 }
 
 /** The agents that an open round waits for. */
-export function waitingText({ round, openedAt, missing, missingAgents }, now) {
+export function waitingText({ round, openedAt, missing, missingAgents, unblinding }, now) {
+  if (unblinding) return `${sentenceCase(roundName(round))} has its updates, and waits for keepers to unblind the sum.`;
   const others = missingAgents - missing.length;
   return (
     `${sentenceCase(roundName(round))} has waited ${clock((now - openedAt) / 1000)} for ` +

@@ -48,7 +48,8 @@ function needs(run, now) {
   const { open } = run;
   if (open && now > open.deadlineAt) {
     const late = clock((now - open.deadlineAt) / 1000);
-    found.push(`is ${late} past a deadline with ${open.reported} of ${open.asked} updates. ${waitingText(open, now)}`);
+    const updates = open.unblinding ? '' : ` with ${open.reported} of ${open.asked} updates`;
+    found.push(`is ${late} past a deadline${updates}. ${waitingText(open, now)}`);
   }
   return found;
 }
