@@ -121,7 +121,7 @@ public final class AgentProgram extends Program {
   @Override
   protected AgentService start(Log log, MeterRegistry meters) {
     AgentService agent =
-        new AgentService(log, identity, runs, own, new SharedDevice(1), speed, meters);
+        new AgentService(log, identity, runs, run -> own, new SharedDevice(1), speed, meters);
     agent.start();
     return agent;
   }

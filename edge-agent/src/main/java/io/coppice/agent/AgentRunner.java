@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import java.util.function.Supplier;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
@@ -12,26 +13,32 @@ import java.util.Optional;
  */
 public final class AgentRunner extends Supervised<EdgeAgent> {
 
-  private final AgentMetrics metrics;
+  private final RunDefinition run;
+private final AgentMetrics metrics;
 
   public AgentRunner(
       Log log,
       RunDefinition run,
       AgentIdentity identity,
-      AgentData data,
+      Supplier<AgentData> data,
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {
     super(
         identity.agentId(),
         () -> RunContext.ofAgent(identity.agentId()),
-        () -> new EdgeAgent(log, run, identity, data, device, link, metrics),
+        () -> new EdgeAgent(log, run, identity, data.get(), device, link, metrics),
         metrics.failures());
-    this.metrics = metrics;
+    this.run = run;
+this.metrics = metrics;
     metrics.show(this::phase);
   }
 
-  /** What the agent is doing now. */
+  RunDefinition run() {
+return run;
+}
+
+/** What the agent is doing now. */
   public EdgeAgent.Phase phase() {
     return current().map(EdgeAgent::phase).orElse(EdgeAgent.Phase.WAITING_FOR_RUN);
   }

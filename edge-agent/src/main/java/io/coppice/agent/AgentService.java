@@ -1,5 +1,13 @@
 package io.coppice.agent;
 
+import org.slf4j.Logger;
+import java.util.function.Function;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.Queue;
+import java.time.Duration;
+import org.slf4j.LoggerFactory;
+import java.time.Instant;
+import java.util.function.Predicate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.service.Health;
@@ -13,14 +21,19 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The runs that a device takes part in: all that its settings name, or the newest one and then each
- * newer one. They share the {@link SharedDevice}, so the device trains for one run at a time.
+ * The runs that a device takes part in: all that have not ended, or those that its settings name.
+ *
+ * <p>The device computes for one run at a time ({@link SharedDevice}), and waits for nothing while
+ * it does. So runs never wait for each other in a circle.
  */
 public final class AgentService extends RunService {
 
-  private final AgentIdentity identity;
+  private static final Logger LOG = LoggerFactory.getLogger(AgentService.class);
+private static final Duration REFUSALS_CHECKED = Duration.ofMinutes(1);
+
+private final AgentIdentity identity;
   private final List<String> wanted;
-  private final AgentData data;
+  private final Function<RunDefinition, AgentData> data;
   private final SharedDevice device;
   private final DeviceLink link;
   private final MeterRegistry registry;
@@ -28,23 +41,21 @@ public final class AgentService extends RunService {
   /** By run id. */
   private final Map<String, AgentRunner> runners = new ConcurrentHashMap<>();
 
-  /** The newest run in the log; null if there is none, or the settings name the runs. */
-  private RunDefinition newest;
+  /** Says which runners must start over. */
+private final Queue<Predicate<AgentRunner>> restarts = new ConcurrentLinkedQueue<>();
 
-  /** The run that was the newest when the agent joined it; null before the first. */
-  private RunDefinition joined;
+private Instant checked = Instant.now();
 
   /**
-   * @param wanted ids of the runs, which need not exist yet; empty for the newest, and then each
-   *     newer one
+   * @param wanted ids of the runs, which need not exist yet; empty for all
+   * @param data asked whenever the agent joins a run
    * @param device shared by the runs
    */
   public AgentService(
       Log log,
       AgentIdentity identity,
       List<String> wanted,
-      AgentData data,
-      SharedDevice device,
+      Function<RunDefinition, AgentData> data, SharedDevice device,
       DeviceLink link,
       MeterRegistry registry) {
     super("agent", log, registry, "agent", identity.agentId());
@@ -58,31 +69,61 @@ public final class AgentService extends RunService {
 
   @Override
   protected List<Supervised<?>> workers(RunDefinition run) {
-    if (wanted.isEmpty() && (newest == null || run.since() >= newest.since())) {
-      newest = run;
+    if (!wanted.isEmpty()) {
+      return wanted.contains(run.id()) ? List.of(runner(run)) : List.of();
     }
-    return wanted.contains(run.id()) ? List.of(runner(run)) : List.of();
+    if (run.definition().getTrustedKeys() != null && run.trustedKey(identity.agentId()).isEmpty()) {
+      LOG.info("run {} does not name agent {}", run.id(), identity.agentId());
+      return List.of();
+    }
+    if (wasFinished(run)) {
+      return List.of();
+    }
+    // The figures of a finished run stay until the next one starts.
+    runners(runner -> runner.phase() == EdgeAgent.Phase.FINISHED).forEach(this::forget);
+    return List.of(runner(run));
   }
 
   private AgentRunner runner(RunDefinition run) {
     AgentMetrics metrics = new AgentMetrics(registry, identity.agentId(), run.id());
-    AgentRunner runner = new AgentRunner(log, run, identity, data, device, link, metrics);
+    AgentRunner runner = new AgentRunner(log, run, identity, () -> data.apply(run), device, link, metrics);
     runners.put(run.id(), runner);
     return runner;
   }
 
-  /** Takes part in one run after another. Runs that ended meanwhile are skipped. */
+  private List<AgentRunner> runners(Predicate<AgentRunner> which) {
+    return runners.values().stream().filter(which).toList();
+  }
+
+  private void forget(AgentRunner runner) {
+    runner.close();
+    runner.forget();
+    runners.remove(runner.run().id());
+    work(runner.run().id(), List.of());
+  }
+
+  /** Joins unfinished runs again, as after a crash, because the data have changed. */
+  public void rejoin() {
+    restarts.add(runner -> runner.phase() != EdgeAgent.Phase.FINISHED);
+  }
+
+  /** Checks again the runs that the agent has not joined, because its owner has answered. */
+  public void reconsider() {
+    restarts.add(runner -> runner.isRefused() || runner.phase() == EdgeAgent.Phase.WAITING_FOR_RUN);
+  }
+
   @Override
   protected void polled() {
-    if (newest == joined || (joined != null && runners.get(joined.id()).isAlive())) {
-      return;
+    while (!restarts.isEmpty()) {
+      for (AgentRunner runner : runners(restarts.remove())) {
+        forget(runner);
+        work(runner.run().id(), List.of(runner(runner.run())));
+      }
     }
-    // The figures of a finished run stay until the next one starts. Its model is large.
-    runners.values().forEach(AgentRunner::forget);
-    runners.clear();
-    release(runs());
-    joined = newest;
-    work(joined.id(), List.of(runner(joined)));
+    if (wanted.isEmpty() && checked.plus(REFUSALS_CHECKED).isBefore(Instant.now())) {
+      checked = Instant.now();
+      runners(runner -> runner.isRefused() && log.state(runner.run()).isOver()).forEach(this::forget);
+    }
   }
 
   /** What the agent is doing, by run id. */

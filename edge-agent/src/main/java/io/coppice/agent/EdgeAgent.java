@@ -118,6 +118,9 @@ public final class EdgeAgent implements Supervised.Work {
   /** The end of the run; null before it. */
   private RunFinished end;
 
+/** Whether the run had ended before the agent came. */
+private boolean wasOver;
+
   /** The newest round, if it was not to be evaluated; an early end can make it the last one. */
   private FoldedRound unevaluated;
 
@@ -179,15 +182,23 @@ public final class EdgeAgent implements Supervised.Work {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      phase = refusal != null ? Phase.REFUSED : end != null ? Phase.FINISHED : Phase.STOPPED;
+      phase = refusal != null ? Phase.REFUSED : end != null || wasOver ? Phase.FINISHED : Phase.STOPPED;
       LOG.info("agent {} has left run {} ({})", identity.agentId(), run.id(), phase);
     }
   }
 
   private void takePart() throws InterruptedException {
-    checkNetwork();
-    checkAdmission();
+    RunState state = log.state(run);
+wasOver = state.isOver();
+if (wasOver) {
+return;
+}
+checkNetwork();
+checkAdmission(state);
     data = fittingData();
+if (stopped) {
+return; // its writer would fence the agent that has replaced this one
+}
     if (run.fleetQuantile().isPresent()) {
       phase = Phase.MEASURING;
       profile = measure();
@@ -264,12 +275,12 @@ public final class EdgeAgent implements Supervised.Work {
   /**
    * Comes before the first write: a writer with this id would fence the agent that it belongs to.
    */
-  private void checkAdmission() {
+  private void checkAdmission(RunState state) {
     refuseIf(
         AbsenceReason.PRIVACY,
         identity.demand().flatMap(demand -> demand.refusal(run.definition())));
     refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
-    refuseIf(log.state(run).refusal(identity.agentId(), identity.publicKey()));
+    refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
   }
 
   private static void refuseIf(AbsenceReason reason, Optional<String> refused) {

@@ -1,5 +1,7 @@
 package io.coppice.agent;
 
+import java.util.stream.Stream;
+import java.util.Objects;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
@@ -72,20 +74,30 @@ public final class SharedDevice implements AutoCloseable {
   /** Trains as soon as there is a place. */
   <V> V train(Architecture architecture, Loss loss, int batchSize, Function<LocalTrainer, V> work)
       throws InterruptedException {
-    Queue<LocalTrainer> trainers =
-        idle.computeIfAbsent(
-            new Shape(architecture, loss, batchSize), shape -> new ConcurrentLinkedQueue<>());
+    Shape shape = new Shape(architecture, loss, batchSize);
     return compute(
         () -> {
-          LocalTrainer lent = trainers.poll();
+          LocalTrainer lent = idle(shape).poll();
           LocalTrainer trainer =
               lent == null ? new LocalTrainer(architecture, loss, batchSize) : lent;
           try {
             return work.apply(trainer);
           } finally {
-            trainers.add(trainer);
+            idle(shape).add(trainer);
           }
         });
+  }
+
+  private Queue<LocalTrainer> idle(Shape shape) {
+    return idle.computeIfAbsent(shape, _ -> new ConcurrentLinkedQueue<>());
+  }
+
+  /** Frees the idle trainers of a network. In a series of runs, each has another one. */
+  void free(Architecture architecture, Loss loss, int batchSize) {
+    Queue<LocalTrainer> trainers = idle.remove(new Shape(architecture, loss, batchSize));
+    if (trainers != null) {
+      Stream.generate(trainers::poll).takeWhile(Objects::nonNull).forEach(LocalTrainer::close);
+    }
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import java.nio.file.Files;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
@@ -59,6 +60,9 @@ public final class KeeperService extends RunService {
       return List.of();
     }
     Path file = directory.resolve(run.id() + ".keys");
+if (!Files.exists(file) && wasFinished(run)) {
+return List.of();
+}
     return List.of(
         new Worker(run.id(), () -> new RunUnblinder(log, run, identity, file, meters), failures));
   }

@@ -1,5 +1,6 @@
 package io.coppice.service;
 
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.Log;
@@ -35,6 +36,9 @@ public abstract class RunService implements Service {
   private final Supervised<Supervised.Work> finder;
   private final Map<String, List<Supervised<?>>> workers = new ConcurrentSkipListMap<>();
 
+/** Null until {@link #wasFinished} has read the ledgers. */
+private Set<String> finished;
+
   /**
    * @param name such as keeper: of threads, and in the names of metrics
    * @param tags keys and values, common to all metrics
@@ -64,6 +68,14 @@ public abstract class RunService implements Service {
    */
   protected abstract List<Supervised<?>> workers(RunDefinition run);
 
+  /** Whether a run had ended when the service found its first one. After years, most have. */
+  protected final boolean wasFinished(RunDefinition run) {
+    if (finished == null) {
+      finished = log.states(log.runs()).stream().filter(RunState::isOver).map(state -> state.run().id()).collect(Collectors.toSet());
+    }
+    return finished.contains(run.id());
+  }
+
   /** Called twice a second once all runs that the log had at the start were found. */
   protected void polled() {}
 
@@ -80,7 +92,9 @@ public abstract class RunService implements Service {
   }
 
   protected final void work(String run, List<Supervised<?>> started) {
-    workers.put(run, started);
+    // Workers that are done still hold their models.
+workers.replaceAll((id, old) -> old.stream().filter(one -> one.isAlive() || one.fault().isPresent()).toList());
+workers.put(run, started);
     started.forEach(Supervised::start);
   }
 

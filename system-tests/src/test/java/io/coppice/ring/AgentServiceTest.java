@@ -1,5 +1,6 @@
 package io.coppice.ring;
 
+import io.coppice.schemas.RunAction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentData;
@@ -48,16 +49,18 @@ class AgentServiceTest {
   }
 
   @Test
-  void agentWithoutANamedRunTakesTheNext() throws Exception {
+  void noRunWaitsForAnother() throws Exception {
+    // It waits for a second agent, who never comes.
+    RunDefinition stuck = ring.define(TestRuns.small("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null)).build());
     try (AgentService agent = agent(List.of())) {
       agent.start();
-      assertThat(agent.phases()).isEmpty();
+      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
       RunDefinition first = define("first");
       RunLog over = ring.await(first, "the first run's end", RunLog::isComplete);
-      await(agent, Map.of("first", Phase.FINISHED));
+      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "first", Phase.FINISHED));
       RunDefinition second = define("second");
       ring.await(second, "the second run's end", RunLog::isComplete);
-      await(agent, Map.of("second", Phase.FINISHED));
+      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "second", Phase.FINISHED));
       assertThat(meters.find("coppice.agent.round.submitted").tag("run", "first").gauge()).isNull();
       assertThat(meters.get("coppice.agent.round.submitted").tag("run", "second").gauge().value())
           .isEqualTo(1);
@@ -67,6 +70,15 @@ class AgentServiceTest {
       ring.finish(first);
       ring.finish(second);
     }
+try (AgentService restarted = agent(List.of())) {
+restarted.start();
+await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND));
+define("third");
+// It does not look at the runs that have ended.
+await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND, "third", Phase.FINISHED));
+ring.kafka().command(stuck.id(), RunAction.FINISH, "", "");
+await(restarted, Map.of("stuck", Phase.FINISHED, "third", Phase.FINISHED));
+}
   }
 
   @Test
@@ -94,7 +106,7 @@ class AgentServiceTest {
         ring.kafka(),
         new AgentIdentity(AGENT, AgentKey.inMemory(ring.keys(AGENT))),
         runs,
-        AgentData.of(ring.share(AGENT)),
+        run -> AgentData.of(ring.share(AGENT)),
         device,
         DeviceLink.LOCAL,
         meters);

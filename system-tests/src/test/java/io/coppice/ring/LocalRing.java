@@ -188,7 +188,7 @@ final class LocalRing extends Ring {
             wayOf(id),
             run,
             new AgentIdentity(id, key),
-            new AgentData(share(id), Optional.of(test), Optional.empty()),
+            () -> new AgentData(share(id), Optional.of(test), Optional.empty()),
             device,
             itsLink,
             new AgentMetrics(agentMeters, id, run.id()));
@@ -203,7 +203,7 @@ final class LocalRing extends Ring {
         kafka,
         new AgentIdentity(id, AgentKey.inMemory(keys(id))),
         List.of(),
-        AgentData.of(train),
+        run -> AgentData.of(train),
         device,
         link,
         agentMeters);

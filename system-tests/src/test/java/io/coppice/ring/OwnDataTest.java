@@ -92,12 +92,13 @@ class OwnDataTest {
       String header,
       String... classes)
       throws IOException {
-    AgentRunner runner =
+    AgentData data = AgentData.of(table(id, header, classes));
+AgentRunner runner =
         new AgentRunner(
             ring.kafka(),
             run,
             new AgentIdentity(id, AgentKey.inMemory(Signatures.newKeyPair())),
-            AgentData.of(table(id, header, classes)),
+            () -> data,
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(new SimpleMeterRegistry(), id, run.id()));

@@ -386,7 +386,7 @@ final class ProcessRing extends Ring {
     stopKeepers();
     closeLogs();
     if (!unfinished.isEmpty()) {
-      // Failed tests leave unfinished runs. Restarted agents join only the newest run.
+      // Failed tests leave unfinished runs. Their agents may be in any state.
       unfinished.clear();
       agents.forEach(JavaProcess::kill);
     }

@@ -49,7 +49,7 @@ public final class TakingPart implements AutoCloseable {
                 home.consent(),
                 Optional.of(new PrivacyDemand(partners, List.of(home.partner())))),
             List.of(),
-            AgentData.of(data),
+            run -> AgentData.of(data),
             device,
             DeviceLink.ofSpeed("100mbit"),
             meters);

@@ -265,7 +265,8 @@ public final class Federation implements AutoCloseable {
       AgentIdentity identity =
           new AgentIdentity(id, key(directory, id), Consent.TRIAL, Optional.empty());
       AgentMetrics metrics = new AgentMetrics(meters, id, run.id());
-      agents.add(new AgentRunner(log, run, identity, data.get(a), device, link, metrics));
+      AgentData own = data.get(a);
+agents.add(new AgentRunner(log, run, identity, () -> own, device, link, metrics));
     }
     try {
       agents.forEach(AgentRunner::start);

@@ -1,5 +1,6 @@
 package io.coppice.run.log;
 
+import java.util.LinkedHashMap;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
@@ -213,6 +214,17 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
     RunRecords records = new RunRecords(serdes, run, ignored -> {}); // followers log them
     read(run, Topic.ROUNDS, run.since(), records::ledger);
     return records.state();
+  }
+
+  /** The states of several runs, in their order. Reads the ledgers in one pass. */
+  public List<RunState> states(List<RunDefinition> runs) {
+    Map<String, RunRecords> records = new LinkedHashMap<>();
+    runs.forEach(run -> records.put(run.id(), new RunRecords(serdes, run, ignored -> {})));
+    try (LogReader reader = new LogReader(cluster)) {
+      runs.stream().mapToLong(RunDefinition::searchedSince).min().ifPresent(since -> reader.followSince(List.of(Topic.ROUNDS), since));
+      readToEnd(reader, entry -> Optional.ofNullable(records.get(entry.key())).ifPresent(run -> run.ledger(entry)));
+    }
+    return records.values().stream().map(RunRecords::state).toList();
   }
 
   /**

@@ -59,13 +59,13 @@ public final class LogReader implements AutoCloseable {
    * Follows all partitions of a topic from given offsets.
    *
    * @param offsets one per partition
+   * @param since skips records before this time, in milliseconds since the epoch
    */
-  public void followFrom(Topic topic, List<Long> offsets) {
-    Map<Place, Long> from = new HashMap<>();
+  public void followFrom(Topic topic, List<Long> offsets, long since) {
+    followSince(List.of(topic), since);
     for (int p = 0; p < offsets.size(); p++) {
-      from.put(new Place(topic, p), offsets.get(p));
+      positions.merge(new Place(topic, p), offsets.get(p), Math::max);
     }
-    follow(from);
   }
 
   /** Follows a partition from an offset. */

@@ -299,9 +299,9 @@ public final class RunFollower implements AutoCloseable {
     checkpoint
         .aggregatePositions()
         .forEach(from -> aggregatePositions.add(new AggregatePosition(from)));
-    reader.followFrom(Topic.AGGREGATES, checkpoint.aggregatePositions());
-    if (detail == FoldDetail.DECISIONS) {
-      long since = run.searchedSince();
+    long since = run.searchedSince();
+reader.followFrom(Topic.AGGREGATES, checkpoint.aggregatePositions(), since);
+if (detail == FoldDetail.DECISIONS) {
       reader.followSince(List.of(Topic.IMPORTANCE), since);
       reader.followSince(List.of(Topic.SUBMISSIONS), runPartition, since);
     }
