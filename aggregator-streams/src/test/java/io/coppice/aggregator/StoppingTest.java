@@ -205,12 +205,10 @@ class StoppingTest {
   }
 
   @Test
-  void runWithoutAClosedRoundCannotFinish() {
-    driver.start(AggregatorDriver.run(RUN));
-    finish();
-    assertRefused(
-        RejectReason.EARLY,
-        "Run run-a has no result yet: it must close round 0 before it can finish.");
+  void runWithoutAClosedRoundFinishesWithoutAModel() {
+driver.start(AggregatorDriver.run(RUN));
+finish();
+assertThat(driver.events(RunFinished.class)).extracting(RunFinished::getRounds).containsExactly(0);
   }
 
   // While the run waits for a mask
