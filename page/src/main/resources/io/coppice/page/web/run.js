@@ -28,7 +28,7 @@ export function runView(live, redraw) {
     <main class="run">
       ${hero(live, status, run, moment, redraw)}
       ${moment.hasBegun ? html`${curves(status, moment)} ${layers(run, moment)}` : nothing}
-      ${people(run, moment)}
+      ${people(run, moment)} ${versions(status)}
       ${moment.hasBegun ? timeline(moment) : nothing}
       ${run.ledger.length > 0 ? ledger(run) : nothing}
     </main>
@@ -360,6 +360,17 @@ function people(run, { attendance }) {
           return names.length === 0 ? nothing : html`<div><dt>${names.length} ${word}</dt><dd>${names.join(', ')}</dd></div>`;
         })}
       </dl>
+    </section>
+  `;
+}
+
+function versions(status) {
+  const all = Object.entries(status.versions);
+  if (all.every(([version]) => version === 'unknown')) return nothing;
+  return html`
+    <section>
+      <h2>Versions of Coppice</h2>
+      <dl class="people">${all.map(([version, names]) => html`<div><dt>${version}</dt><dd>${names}</dd></div>`)}</dl>
     </section>
   `;
 }
