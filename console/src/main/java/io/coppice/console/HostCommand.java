@@ -6,6 +6,7 @@ import io.coppice.experiments.federation.Federation;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Split;
+import io.coppice.pruning.PruningService.TestData;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
@@ -83,8 +84,8 @@ final class HostCommand implements Callable<Integer> {
     return 0;
   }
 
-  private Federation start(Coalition coalition, Optional<Dataset> test, PrintWriter out)
-      throws InterruptedException {
+  private Federation start(Coalition coalition, Optional<Dataset> given, PrintWriter out) throws InterruptedException {
+TestData test = given.isPresent() ? TestData.always(given) : run -> coalition.testData(run.id()).map(path -> () -> Datasets.open(path, Split.TEST));
     if (cluster != null) {
       Sizing sizing = cluster.createTopics(Sizing.DEFAULT);
       coalition.writeCluster(cluster.config());

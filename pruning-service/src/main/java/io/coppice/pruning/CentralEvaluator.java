@@ -1,5 +1,8 @@
 package io.coppice.pruning;
 
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.run.ledger.RunState;
+import java.util.function.Supplier;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
@@ -37,15 +40,16 @@ final class CentralEvaluator extends RunWorker {
 
   private static final Logger LOG = LoggerFactory.getLogger(CentralEvaluator.class);
 
-  private final Dataset test;
+  private final Supplier<Dataset> source;
   private final Set<Integer> evaluated = new HashSet<>();
   private final Patience patience;
   private Evaluator evaluator;
+private Dataset test;
 
   CentralEvaluator(
-      Log log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders, Dataset test) {
+      Log log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders, Supplier<Dataset> source) {
     super(log, run, metrics, historyReaders);
-    this.test = run.fit(test);
+    this.source = source;
     this.patience = new Patience(run);
   }
 
@@ -56,10 +60,22 @@ final class CentralEvaluator extends RunWorker {
 
   @Override
   void work() {
-    try (Evaluator open = new Evaluator(run.architecture(), run.loss())) {
-      evaluator = open;
-      readWhatWasEvaluated();
-      super.work();
+readWhatWasEvaluated();
+RunState state = log.state(run);
+if (state.isOver() && (state.closedRounds() == 0 || evaluated.contains(state.lastRound()))) {
+return; // its test data may be gone
+}
+try {
+test = run.fit(source.get());
+} catch (DataFormatException e) {
+if (state.isOver()) {
+return; // nobody waits for the data to be corrected
+}
+throw e;
+}
+try (Evaluator open = new Evaluator(run.architecture(), run.loss())) {
+evaluator = open;
+super.work();
     }
   }
 

@@ -40,8 +40,19 @@ public final class PruningService extends RunService {
   private static final Logger LOG = LoggerFactory.getLogger(PruningService.class);
   private static final int SESSION_TIMEOUT_MILLIS = 10_000;
 
-  private final Optional<String> instanceId;
-  private final Optional<Dataset> testSet;
+  /** Held-out data for runs that are evaluated centrally. */
+public interface TestData {
+/** Reads those of a run; empty if this instance does not evaluate it. */
+Optional<Supplier<Dataset>> of(RunDefinition run);
+
+/** The same data, or none, for all runs. */
+static TestData always(Optional<Dataset> test) {
+return run -> test.map(data -> () -> data);
+}
+}
+
+private final Optional<String> instanceId;
+  private final TestData testData;
   private final PruningMetrics metrics;
   private final Semaphore historyReaders = new Semaphore(RunWorker.HISTORY_READERS, true);
 
@@ -51,14 +62,12 @@ public final class PruningService extends RunService {
   /**
    * @param instanceId names this instance for static group membership, so that it gets its runs
    *     back at once after a restart; empty for a dynamic member
-   * @param testSet held-out data for runs that are evaluated centrally; empty if this instance does
-   *     not evaluate
    */
   public PruningService(
-      Log log, Optional<String> instanceId, Optional<Dataset> testSet, MeterRegistry registry) {
+      Log log, Optional<String> instanceId, TestData testData, MeterRegistry registry) {
     super("pruning", log, registry);
     this.instanceId = instanceId;
-    this.testSet = testSet;
+    this.testData = testData;
     this.metrics = new PruningMetrics(registry);
   }
 
@@ -80,7 +89,8 @@ public final class PruningService extends RunService {
     List<Supervised<?>> workers = new ArrayList<>();
     workers.add(
         worker("publisher-", run, () -> new RunPublisher(log, run, metrics, historyReaders)));
-    if (testSet.isPresent()
+    Optional<Supplier<Dataset>> testSet = testData.of(run);
+if (testSet.isPresent()
         && run.isComputable()
         && run.definition().getEvaluation().getMode() == EvaluationMode.CENTRAL) {
       workers.add(

@@ -31,7 +31,8 @@ public record Coalition(Path directory, URI address) {
   public static final int USUAL_PORT = 8443;
 
   private static final String ADDRESS = "address";
-  private static final String KEY = "relay.p12";
+  private static final String TEST_DATA = "test-data";
+private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
   private static final String EVALUATOR_HEAD =
       """
@@ -55,12 +56,15 @@ public record Coalition(Path directory, URI address) {
   }
 
   public static Optional<Coalition> find(Path directory) {
-    Path file = directory.resolve(ADDRESS);
+    return text(directory.resolve(ADDRESS)).map(name -> new Coalition(directory, URI.create(name)));
+}
+
+private static Optional<String> text(Path file) {
     if (!Files.exists(file)) {
       return Optional.empty();
     }
     try {
-      return Optional.of(new Coalition(directory, URI.create(Files.readString(file).strip())));
+      return Optional.of(Files.readString(file).strip());
     } catch (IOException e) {
       throw UserError.failed(e, file + " cannot be read.");
     }
@@ -152,7 +156,17 @@ public record Coalition(Path directory, URI address) {
     return this;
   }
 
-  public Partners partners() {
+  /** The operator's data on which the models of a run are tested; empty if there are none. */
+public Optional<Path> testData(String runId) {
+return text(directory.resolve(TEST_DATA).resolve(runId)).map(Path::of);
+}
+
+/** Tells {@code coppice host} where to find the test data of a run. */
+public void testOn(String runId, Path data) throws IOException {
+WholeFile.write(Files.createDirectories(directory.resolve(TEST_DATA)).resolve(runId), file -> Files.writeString(file, data.toAbsolutePath() + "\n"));
+}
+
+public Partners partners() {
     return new Partners(
         directory.resolve("partners"), address.toString(), directory.resolve(EVALUATOR_KEY));
   }

@@ -150,7 +150,7 @@ final class LocalRing extends Ring {
   }
 
   void startPruning() {
-    pruning = new PruningService(kafka, Optional.empty(), Optional.of(test), meters);
+    pruning = new PruningService(kafka, Optional.empty(), PruningService.TestData.always(Optional.of(test)), meters);
     pruning.start();
   }
 

@@ -18,6 +18,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.page.PageServer;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.pruning.PruningService;
+import io.coppice.pruning.PruningService.TestData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
@@ -104,7 +105,7 @@ public final class Federation implements AutoCloseable {
           directory,
           Log.of(cluster.config()),
           cluster.sizing(),
-          Optional.of(test),
+          TestData.always(Optional.of(test)),
           Optional.of(cluster));
     } catch (EmbeddedClusterException e) {
       throw UserError.failed(e, e.getMessage());
@@ -116,14 +117,13 @@ public final class Federation implements AutoCloseable {
    *
    * @param directory of the services' state
    * @param sizing the topics' actual partitions
-   * @param test held-out data; empty if models are not evaluated centrally
    * @param cluster holds the log, and is closed with the services; empty if the log is elsewhere
    */
   public static Federation start(
       Path directory,
       Log log,
       Sizing sizing,
-      Optional<Dataset> test,
+      TestData test,
       Optional<EmbeddedCluster> cluster) {
     Federation federation = new Federation(directory, log, cluster);
     try {
@@ -140,7 +140,7 @@ public final class Federation implements AutoCloseable {
     out.flush();
   }
 
-  private void startServices(Sizing sizing, Optional<Dataset> test) {
+  private void startServices(Sizing sizing, TestData test) {
     AggregatorConfig config =
         new AggregatorConfig(
             log.cluster(),
