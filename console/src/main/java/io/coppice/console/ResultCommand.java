@@ -58,6 +58,7 @@ final class ResultCommand implements Callable<Integer> {
     try (OpenLog open = log.open()) {
       RunView view = finished(open);
       RunDefinition run = view.run();
+open.log().checkNotArchived(run);
 if (view.lastClosedRound() < 0) {
 throw UserError.failed("Run %s has no model: it was finished before a round closed.", run.id());
 }

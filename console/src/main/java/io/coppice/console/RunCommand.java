@@ -21,7 +21,7 @@ import picocli.CommandLine.Spec;
       RunListCommand.class,
       RunShowCommand.class,
       RunStatusCommand.class,
-      RunWatchCommand.class
+      RunWatchCommand.class, RunArchiveCommand.class
     })
 final class RunCommand {
 

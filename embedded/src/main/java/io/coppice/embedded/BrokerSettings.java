@@ -87,6 +87,7 @@ final class BrokerSettings {
   private static void retention(Map<String, Object> settings) {
     settings.put("log.retention.ms", -1);
     settings.put("log.retention.bytes", -1);
+settings.put("log.retention.check.interval.ms", 10_000); // for archived runs
     // Otherwise offsets would expire after a week, and a run could not be resumed.
     settings.put("offsets.retention.minutes", Integer.MAX_VALUE);
   }
@@ -120,8 +121,8 @@ final class BrokerSettings {
     settings.put("share.coordinator.threads", 1);
     // The default is 128 MiB of heap.
     settings.put("log.cleaner.dedupe.buffer.size", 4 << 20);
-    // Every partition's newest segment has an index of full size. 256 MiB of log need half a MiB.
-    settings.put("log.segment.bytes", 256 << 20);
+    // Every partition's newest segment has an index of full size. Archiving frees whole segments.
+    settings.put("log.segment.bytes", 32 << 20);
     settings.put("log.index.size.max.bytes", 1 << 20);
   }
 }

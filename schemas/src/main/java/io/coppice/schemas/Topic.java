@@ -1,5 +1,6 @@
 package io.coppice.schemas;
 
+import java.util.List;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -47,7 +48,7 @@ public enum Topic {
   }
 
   public enum Retention {
-    /** Evidence: never deleted. */
+    /** Evidence: stays until its run is archived. */
     FOREVER(Map.of("cleanup.policy", "delete", "retention.ms", "-1", "retention.bytes", "-1")),
     /** Keeps the last record of each key forever. */
     COMPACTED(Map.of("cleanup.policy", "compact")),
@@ -62,7 +63,10 @@ public enum Topic {
     }
   }
 
-  /** Large enough for masks of large models: one bit per weight. */
+  /** Nearly all bytes of a run. Archiving deletes them; its ledger, masks and last model stay. */
+public static final List<Topic> ARCHIVED = List.of(UPDATES, AGGREGATES, IMPORTANCE, MODELS);
+
+/** Large enough for masks of large models: one bit per weight. */
   public static final int MAX_RECORD_BYTES = 16 << 20;
 
   /** Large enough for small models. Every cluster must allow it. */

@@ -40,8 +40,8 @@ public final class ClusterOptions extends BrokerOptions {
   @Option(names = "--topic-prefix", paramLabel = "TEXT")
   private String topicPrefix;
 
-  @FunctionalInterface
-  private interface Question<T> {
+  /** A request to the brokers. */
+@FunctionalInterface public interface Question<T> {
     T ask(Admin admin) throws ExecutionException, InterruptedException;
   }
 
@@ -124,13 +124,19 @@ public final class ClusterOptions extends BrokerOptions {
     ask(admin -> new TopicCatalogue(config().topicPrefix()).check(admin, Duration.ZERO));
   }
 
-  private <T> T ask(Question<T> question) throws InterruptedException {
+  /** Refuses a partner, who reaches the log through a relay. */
+public void checkOperator() {
     if (isRelayed()) {
       throw UserError.badInput(
           "--bootstrap %s is a relay. Only the operator can do this, next to the brokers.",
           brokers());
     }
-    Map<String, Object> settings = config().kafka();
+    }
+
+/** Asks the brokers, and turns every failure into a sentence. */
+public <T> T ask(Question<T> question) throws InterruptedException {
+checkOperator();
+Map<String, Object> settings = config().kafka();
     settings.putIfAbsent("default.api.timeout.ms", ANSWER_MILLIS);
     requireListener();
     try (Admin admin = Admin.create(settings)) {

@@ -1,5 +1,6 @@
 package io.coppice.run.log;
 
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
@@ -9,6 +10,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndTimestamp;
 import org.apache.kafka.common.TopicPartition;
@@ -116,8 +118,7 @@ final class KafkaSource implements RecordSource {
       seek(from);
     }
     List<Entry> entries = new ArrayList<>();
-    consumer
-        .poll(atMost)
+    poll(atMost)
         .forEach(
             record -> {
               Place place = places.get(new TopicPartition(record.topic(), record.partition()));
@@ -133,7 +134,22 @@ final class KafkaSource implements RecordSource {
     return new Fetched(entries, reached, lag);
   }
 
-  private void seek(Map<Place, Long> from) {
+  /** Skips the start of a partition if it was deleted: it held only archived runs. */
+private ConsumerRecords<String, byte[]> poll(Duration atMost) {
+try {
+return consumer.poll(atMost);
+} catch (OffsetOutOfRangeException e) {
+for (var start : consumer.beginningOffsets(e.partitions()).entrySet()) {
+if (start.getValue() <= e.offsetOutOfRangePartitions().get(start.getKey())) {
+throw e;
+}
+consumer.seek(start.getKey(), start.getValue());
+}
+return ConsumerRecords.empty();
+}
+}
+
+private void seek(Map<Place, Long> from) {
     Collection<TopicPartition> added = assign(from.keySet());
     List<TopicPartition> others = new ArrayList<>(places.keySet());
     from.forEach(

@@ -1,5 +1,8 @@
 package io.coppice.run.log;
 
+import org.apache.avro.specific.SpecificRecord;
+import io.coppice.schemas.RunArchived;
+import io.coppice.run.user.UserError;
 import java.util.LinkedHashMap;
 import static io.coppice.learning.Preconditions.checkArgument;
 
@@ -207,7 +210,36 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
     }
   }
 
-  // What a run has
+  /** Writes an event of the operator to the topic {@code metrics}. */
+public void tell(String runId, SpecificRecord event) {
+try (TransactionalWriter writer = writer(runId)) {
+writer.begin();
+writer.sendMetric(serdes, event);
+writer.commit();
+}
+}
+
+// What a run has
+
+/**
+ * Checks that the log still has all evidence of a run.
+ *
+ * @throws UserError if the run is archived, and records were deleted
+ */
+public void checkNotArchived(RunDefinition run) {
+try (RecordSource source = Transport.of(cluster).source()) {
+List<Place> first = Topic.ARCHIVED.stream().map(topic -> new Place(topic, 0)).toList();
+if (source.offsets(first, RecordSource.START).values().stream().allMatch(start -> start == 0)) {
+return;
+}
+}
+RunRecords records = new RunRecords(serdes, run, ignored -> {});
+read(run, Topic.METRICS, run.since(), entry -> {
+if (records.metric(entry).filter(metric -> metric.getEvent() instanceof RunArchived).isPresent()) {
+throw UserError.failed("Run %s is archived: ask the operator for its bundle, which 'coppice audit' reads with --bundle.", run.id());
+}
+});
+}
 
   /** A run's state after the ledger that the log has now. */
   public RunState state(RunDefinition run) {

@@ -1,0 +1,156 @@
+package io.coppice.console;
+
+import java.util.HashMap;
+import java.util.Set;
+import picocli.CommandLine.Option;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.user.Figures;
+import picocli.CommandLine.Command;
+import io.coppice.schemas.Topic;
+import io.coppice.audit.RunVerifier;
+import io.coppice.run.RunDefinition;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import io.coppice.run.log.KafkaEvidence;
+import java.nio.channels.FileChannel;
+import io.coppice.audit.Verification;
+import java.nio.file.Files;
+import java.util.stream.Collectors;
+import java.io.IOException;
+import java.util.TreeSet;
+import io.coppice.audit.bundle.BundleManifest;
+import io.coppice.run.view.RunView;
+import java.nio.file.Path;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import org.apache.kafka.clients.admin.RecordsToDelete;
+import io.coppice.run.log.Log;
+import java.util.List;
+import java.io.PrintWriter;
+import io.coppice.schemas.RunArchived;
+import io.coppice.run.user.UserError;
+import org.apache.kafka.common.TopicPartition;
+import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.run.log.RecordSource;
+import picocli.CommandLine.Model.CommandSpec;
+import io.coppice.service.ClusterOptions;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.audit.bundle.BundleEvidence;
+import picocli.CommandLine.ArgGroup;
+import java.nio.file.DirectoryStream;
+
+/**
+ * {@code coppice run archive}. Kafka deletes only the start of a partition, and runs share
+ * partitions. So a record goes when its run and the runs of all records before it are archived.
+ */
+@Command(name = "archive", mixinStandardHelpOptions = true)
+final class RunArchiveCommand implements Callable<Integer> {
+
+  
+
+  @Parameters(paramLabel = "RUN")
+  private String runId;
+
+  @Option(names = "--out", paramLabel = "DIR", defaultValue = "archive")
+  private Path archive;
+
+  @ArgGroup(exclusive = false)
+  private ClusterOptions cluster = new ClusterOptions();
+
+  @Spec private CommandSpec spec;
+
+  private final Set<String> inTheWay = new TreeSet<>();
+  private long bytes;
+
+  @Override
+  public Integer call() throws Exception {
+    cluster.checkOperator();
+    Log log = cluster.open();
+    RunDefinition run = RunArgument.find(log, runId);
+    List<RunView> all = RunView.of(log, log.runs());
+    RunView view = all.stream().filter(one -> one.run().id().equals(runId)).findAny().orElseThrow();
+    if (view.finished().isEmpty()) {
+      throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
+    }
+    if (Continuation.needed(all).contains(runId)) {
+      throw UserError.failed("Partners need run %s to check the run that continues it ('--from last'); archive it when that one is finished.", runId);
+    }
+    PrintWriter out = spec.commandLine().getOut();
+    if (!Files.exists(receipt(view))) {
+      export(log, view);
+      out.printf("%s: the evidence of run %s, verified. Keep it on another disk.%n", archive.resolve(runId), run.id());
+    }
+    Set<String> archived = all.stream().filter(one -> Files.exists(receipt(one))).map(one -> one.run().id()).collect(Collectors.toSet());
+    delete(log, archived);
+    out.printf("Deleted from the log: %s. The brokers remove their files within minutes.%n", Figures.bytes(bytes));
+    all.stream()
+        .map(RunView::run)
+        .filter(other -> inTheWay.contains(other.id()))
+        .filter(other -> other.since() < view.finished().get().getFinishedAt().toEpochMilli())
+        .forEach(other -> out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive));
+    return 0;
+  }
+
+  /**
+   * Exists if a run's bundle was verified, wherever that is now. The log says so, too, but agents
+   * could forge that record.
+   */
+  private Path receipt(RunView run) {
+    return archive.resolve(".receipts").resolve(run.run().id() + "." + run.seal());
+  }
+
+  /** Verifies the copy, not the log: soon it is the only evidence. */
+  private void export(Log log, RunView view) throws IOException, InterruptedException {
+    Path bundle = archive.resolve(runId);
+    try (KafkaEvidence evidence = new KafkaEvidence(log);
+        ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "export")) {
+      if (!Files.exists(bundle.resolve(BundleManifest.FILE))) {
+        new BundleWriter(evidence, "the log", CoppiceVersion.read()).write(view.run(), bundle, line::show);
+      }
+    }
+    try (BundleEvidence copy = BundleEvidence.open(bundle)) {
+      Verification result = new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
+      if (!result.holds() || !result.head().equals(view.seal()) || !copy.checkFiles(_ -> {}).isEmpty()) {
+        throw UserError.failed("%s does not prove run %s, so nothing is deleted; 'coppice audit verify --bundle %1$s' says why.", bundle, runId);
+      }
+    }
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(bundle)) {
+      for (Path file : files) {
+        try (FileChannel written = FileChannel.open(file)) {
+          written.force(true);
+        }
+      }
+    }
+    log.tell(runId, new RunArchived(view.seal()));
+    Files.createDirectories(receipt(view).getParent());
+    Files.createFile(receipt(view));
+  }
+
+  private void delete(Log log, Set<String> archived) throws InterruptedException {
+    Map<TopicPartition, RecordsToDelete> cuts = new HashMap<>();
+    try (LogReader reader = new LogReader(log.cluster())) {
+      for (Topic topic : Topic.ARCHIVED) {
+        for (int p = 0; p < reader.partitions(topic); p++) {
+          cuts.put(new TopicPartition(log.cluster().name(topic), p), RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived)));
+          reader.unfollow(topic);
+        }
+      }
+    }
+    cluster.ask(admin -> admin.deleteRecords(cuts).all().get());
+  }
+
+  private long firstKept(LogReader reader, Topic topic, int partition, Set<String> archived) {
+    reader.followSince(List.of(topic), partition, RecordSource.START);
+    while (!reader.hasReachedEnd()) {
+      for (LogReader.Entry entry : reader.poll(RunOrder.POLL)) {
+        String run = String.valueOf(entry.key()).split("/", 2)[0];
+        if (!archived.contains(run)) {
+          inTheWay.add(run);
+          return entry.offset();
+        }
+        bytes += entry.value() == null ? 0 : entry.value().length;
+      }
+    }
+    return reader.position(topic, partition).orElseThrow();
+  }
+}
