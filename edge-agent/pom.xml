@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-run</artifactId>
+      <artifactId>coppice-audit</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -1,5 +1,10 @@
 package io.coppice.agent;
 
+import io.coppice.audit.Owner;
+import java.util.Map;
+import io.coppice.run.privacy.Consent;
+import java.nio.ByteBuffer;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.log.Log;
 import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.UserError;
@@ -75,12 +80,12 @@ public final class AgentProgram extends Program {
     slot = Optional.ofNullable(slots).map(this::takeSlot);
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
     cluster.forAgent(name);
-    identity =
+    Consent given = consent.read().withSamples(Math.max(samples, SumRules.LEAST_SAMPLES));
+identity =
         new AgentIdentity(
             name,
             key.read(name, slot.map(taken -> taken.directory().resolve("key.pem"))),
-            consent.read().withSamples(Math.max(samples, SumRules.LEAST_SAMPLES)),
-            demand());
+            given, demand(given));
     runs.forEach(run -> UserError.checkName("--run", run));
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     own = data.read(slot.map(AgentSlot::number));
@@ -104,7 +109,7 @@ public final class AgentProgram extends Program {
     }
   }
 
-  private Optional<PrivacyDemand> demand() {
+  private Optional<PrivacyDemand> demand(Consent given) {
     if (privacy == Demand.any) {
       return Optional.empty();
     }
@@ -113,9 +118,8 @@ public final class AgentProgram extends Program {
           "--privacy required needs --run and --partners: otherwise the operator would choose the"
               + " run and its partners.");
     }
-    return Optional.of(
-        new PrivacyDemand(
-            UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners)), keepers));
+    Map<String, ByteBuffer> known = UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
+return Optional.of(new PrivacyDemand(new Owner(given, Agreements.to(known)), keepers));
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.audit.Owner;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
@@ -275,15 +276,23 @@ return; // its writer would fence the agent that has replaced this one
   /**
    * Comes before the first write: a writer with this id would fence the agent that it belongs to.
    */
-  private void checkAdmission(RunState state) {
-    refuseIf(
-        AbsenceReason.PRIVACY,
-        identity.demand().flatMap(demand -> demand.refusal(run.definition())));
-    refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
+  private void checkAdmission(RunState state) throws InterruptedException {
+if (identity.demand().isPresent()) {
+PrivacyDemand demand = identity.demand().get();
+refuseIf(AbsenceReason.PRIVACY, demand.refusal(run.definition()));
+demand.owner().toPartners(run).ifPresent(EdgeAgent::refuse);
+demand.owner().toDefinition(log, run).ifPresent(EdgeAgent::refuse);
+} else {
+refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
+}
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
   }
 
-  private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
+  private static void refuse(Owner.Objection objection) {
+throw new RefusedException(objection.reason(), objection.sentence());
+}
+
+private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
     if (refused.isPresent()) {
       throw new RefusedException(reason, refused.get());
     }

@@ -1,5 +1,10 @@
 package io.coppice.agent;
 
+import io.coppice.audit.Owner;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Consent;
+import io.coppice.run.privacy.Agreements;
+import io.coppice.schemas.AbsenceReason;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.schemas.Signatures;
@@ -24,7 +29,7 @@ class PrivacyDemandTest {
 
   private static String refusal(
       TrainingRun run, Map<String, ByteBuffer> partners, String... keepers) {
-    return new PrivacyDemand(partners, List.of(keepers)).refusal(run).orElse("");
+    return new PrivacyDemand(new Owner(Consent.ANY, Agreements.to(partners)), List.of(keepers)).refusal(run).orElse("");
   }
 
   @Test
@@ -40,17 +45,18 @@ class PrivacyDemandTest {
   }
 
   @Test
-  void norIsOneWithStrangers() {
-    Map<String, ByteBuffer> known = partners.known();
-    known.put("west", Signatures.encode(Signatures.newKeyPair().getPublic()));
-    assertThat(refusal(run, known))
-        .isEqualTo("Run r is not yours: it has 2 of the partners that you know, and must have 3.");
+  void norIsOneWithAnotherSetOfPartners() {
+for (String other : List.of("west", "south")) { // another key; one partner has left
+Map<String, ByteBuffer> known = partners.known();
+known.put(other, Signatures.encode(Signatures.newKeyPair().getPublic()));
+assertThat(new Owner(Consent.ANY, Agreements.to(known)).toPartners(RunDefinition.of(run, 0))).map(Owner.Objection::reason).contains(AbsenceReason.DECLINED);
+}
   }
 
   @Test
   void norIsOneWithoutTheOwnKeeper() {
     run.getPrivacy().setKeepers(List.of("east", "west"));
     assertThat(refusal(run, partners.known(), "north"))
-        .isEqualTo("Run r has no keeper north, which --keepers names.");
+        .isEqualTo("Run r has no keeper north, which this agent demands.");
   }
 }

@@ -1,5 +1,7 @@
 package io.coppice.keeper;
 
+import io.coppice.audit.Owner;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
@@ -51,7 +53,7 @@ public final class KeeperProgram extends Program {
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
     lock = lock();
-    identity = new KeeperIdentity(partner, key, known, verify, consent.read());
+    identity = new KeeperIdentity(partner, key, new Owner(consent.read(), Agreements.to(known)), verify);
   }
 
   /** With two memories, two keepers could publish two sums of a round. */

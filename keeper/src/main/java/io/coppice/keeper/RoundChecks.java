@@ -1,5 +1,9 @@
 package io.coppice.keeper;
 
+import java.util.function.Predicate;
+import java.util.Objects;
+import io.coppice.schemas.Partner;
+import java.util.stream.Collectors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.schemas.Contributor;
@@ -21,20 +25,23 @@ import java.util.Set;
 final class RoundChecks {
 
   private final RunDefinition run;
-  private final Map<String, TrustedKey> agents = new HashMap<>();
+  private final Predicate<Partner> isKnown;
 
-  /**
-   * @param known public keys of partners by name
-   */
-  RoundChecks(RunDefinition run, Map<String, ByteBuffer> known) {
-    this.run = run;
-    for (TrustedKey agent : run.definition().getTrustedKeys()) {
-      ByteBuffer partner = known.get(agent.getPartner());
-      if (partner != null && Voucher.isGenuine(agent, partner)) {
-        agents.put(agent.getAgentId(), agent);
-      }
-    }
-  }
+/** The partner that has vouched for each agent. */
+private final Map<String, Partner> vouching = new HashMap<>();
+
+RoundChecks(RunDefinition run, Predicate<Partner> isKnown) {
+this.run = run;
+this.isKnown = isKnown;
+for (TrustedKey agent : run.definition().getTrustedKeys()) {
+run.partnerKey(agent.getPartner()).filter(key -> Voucher.isGenuine(agent, key)).ifPresent(key -> vouching.put(agent.getAgentId(), new Partner(agent.getPartner(), key)));
+}
+}
+
+/** The partners whose updates are in a sum. */
+Set<Partner> partners(ContributorsNamed named) {
+return named.getContributors().stream().map(contributor -> vouching.get(contributor.getAgentId())).filter(Objects::nonNull).collect(Collectors.toSet());
+}
 
   /**
    * Checks the contributors of a round.
@@ -45,12 +52,12 @@ final class RoundChecks {
    */
   Optional<String> refusal(
       ContributorsNamed named, Map<ByteBuffer, UpdateSubmitted> submissions, ByteBuffer start) {
-    Set<String> partners = new HashSet<>();
+    
     Set<String> seen = new HashSet<>();
     for (Contributor contributor : named.getContributors()) {
       String id = contributor.getAgentId();
       UpdateSubmitted submission = submissions.get(contributor.getSubmissionDigest());
-      TrustedKey agent = agents.get(id);
+      
       if (!seen.add(id)) {
         return refusal("agent %s is listed twice", id);
       }
@@ -63,14 +70,13 @@ final class RoundChecks {
       if (!submission.getBlinding().getStart().equals(start)) {
         return refusal("agent %s started from another model than the log says", id);
       }
-      if (agent != null) {
-        partners.add(agent.getPartner());
-      }
+      
     }
     int least = run.definition().getPrivacy().getQuorum();
-    return partners.size() >= least
+    long known = partners(named).stream().filter(isKnown).count();
+return known >= least
         ? Optional.empty()
-        : refusal("it has updates of only %d known partners, and needs %d", partners.size(), least);
+        : refusal("it has updates of only %d known partners, and needs %d", known, least);
   }
 
   private static Optional<String> refusal(String because, Object... values) {

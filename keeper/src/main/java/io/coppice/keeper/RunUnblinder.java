@@ -1,6 +1,9 @@
 package io.coppice.keeper;
 
+import io.coppice.run.view.Absence;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.audit.LiveVerifier;
+import io.coppice.audit.Owner.Objection;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
@@ -80,7 +83,15 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
   /** The list that waits for this keeper; null if there is none. */
   private ContributorsNamed due;
 
-  private volatile String refusal;
+  /** Why this keeper will never continue the run; null if it will. */
+private volatile Objection refusal;
+
+/** Why it waits for its owner. */
+private volatile Optional<Objection> question = Optional.empty();
+
+/** What the operator was told last; null before the first time. */
+private Optional<AbsenceReason> told;
+
   private volatile boolean stopped;
 
   /**
@@ -92,13 +103,17 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
     this.identity = identity;
     this.file = file;
     this.meters = meters;
-    this.checks = new RoundChecks(run, identity.known());
+    this.checks = new RoundChecks(run, identity.owner()::knows);
   }
 
   /** Why a sum stays blinded, in one sentence; empty while all is well. */
   Optional<String> refusal() {
-    return Optional.ofNullable(refusal);
-  }
+    return objection().map(Objection::sentence);
+}
+
+private Optional<Objection> objection() {
+return Optional.ofNullable(refusal).or(() -> question);
+}
 
   @Override
   public void stop() {
@@ -118,12 +133,14 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
       verifier = identity.verifies() ? new LiveVerifier(log, run) : null;
       while (!stopped && !isFinished()) {
         follower.poll(POLL);
-        if (follower.hasReadHistory()) {
-          act();
+        if (follower.hasReadHistory() && !follower.state().isOver()) {
+act();
+tellOperator();
         }
       }
       if (isFinished()) {
         refusal = null;
+question = Optional.empty();
         if (memory != null) {
           memory.delete();
           LOG.info("run {} is finished: its keys are deleted", run.id());
@@ -145,14 +162,20 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
     return follower.state().phase() == Phase.FINISHED;
   }
 
-  private void act() throws InterruptedException {
-    if (hasLostKeys && !isFinished()) { // a finished run needs no keys
-      refusal =
-          String.format(
-              "Keeper %s has lost its keys for run %s, so the run cannot continue. Start a new"
-                  + " run.",
-              identity.name(), run.id());
-    }
+  private void tellOperator() {
+Optional<AbsenceReason> reason = objection().map(Objection::reason);
+if (!reason.equals(told)) {
+writer.begin();
+Absence.tell(writer, log, run, identity.name(), reason, identity.key().getPrivate());
+writer.commit();
+told = reason;
+}
+}
+
+private void act() throws InterruptedException {
+if (hasLostKeys) {
+refusal = new Objection(AbsenceReason.KEYS, "Keeper %s has lost its keys for run %s, so the run cannot continue. Start a new run.".formatted(identity.name(), run.id()));
+}
     if (published == null && !joining && refusal == null) {
       join();
     }
@@ -176,22 +199,23 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
         || fold.maskVersion() != run.maskVersionIn(round)) {
       return;
     }
-    verifier.verifyBefore(round).ifPresent(fault -> refuse(round, "the log is wrong: " + fault));
+    verifier.verifyBefore(round).ifPresent(fault -> refuse(AbsenceReason.LOG, round, "the log is wrong: " + fault));
     verifiedBefore = round;
   }
 
-  private void join() {
-    if (memory == null) {
-      Optional<String> fault =
-          identity
-              .consent()
-              .refusal(run.definition())
-              .or(() -> Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC)));
-      if (fault.isPresent()) {
-        refuse(run.firstRound(), fault.get());
-        return;
-      }
-      memory = KeeperMemory.create(file);
+  private void join() throws InterruptedException {
+if (memory == null) {
+question = identity.owner().toPartners(run);
+if (question.isPresent()) {
+return;
+}
+refusal = identity.owner().toDefinition(log, run).orElse(null);
+Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC)).ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
+if (refusal != null) {
+LOG.error("keeper {} stays away: {}", identity.name(), refusal.sentence());
+return;
+}
+memory = KeeperMemory.create(file);
     }
     writer.begin();
     writer.sendByRun(
@@ -216,10 +240,14 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
     long start = System.nanoTime();
     ByteBuffer list = ContentDigest.of(run.id(), named);
     if (!memory.allows(named.getRound(), list)) {
-      refuse(named.getRound(), "it was unblinded before with other contributors");
+      refuse(AbsenceReason.LOG, named.getRound(), "it was unblinded before with other contributors");
       return;
     }
-    if (submissions == null) {
+    question = identity.owner().toSum(run, checks.partners(named));
+if (question.isPresent()) {
+return;
+}
+if (submissions == null) {
       submissions = new Submissions(log, run, opened.getOpenedAt().toEpochMilli(), this::ignored);
     }
     Map<ByteBuffer, UpdateSubmitted> updates = submissions.of(named, () -> stopped);
@@ -228,7 +256,7 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
     }
     Optional<String> fault = checks.refusal(named, updates, start());
     if (fault.isPresent()) {
-      refuse(named.getRound(), fault.get());
+      refuse(AbsenceReason.LOG, named.getRound(), fault.get());
       return;
     }
     UpdateRecords answer = unblinding(named, updates, list);
@@ -254,12 +282,12 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
         : StartModel.digest(fold.mask(fold.maskVersion()), fold.parameters());
   }
 
-  private void refuse(int round, String because) {
-    refusal =
+  private void refuse(AbsenceReason reason, int round, String because) {
+refusal = new Objection(reason,
         String.format(
             "Keeper %s does not unblind round %d of run %s: %s",
-            identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1."));
-    LOG.error("{}", refusal);
+            identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
+LOG.error("{}", refusal.sentence());
   }
 
   private UpdateRecords unblinding(
@@ -329,11 +357,11 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
     due = null;
     if (memory != null && round > memory.round() && refusal == null) {
       refusal =
-          String.format(
+          new Objection(AbsenceReason.KEYS, String.format(
               "The memory of keeper %s is older than run %s: it is from a backup, or another"
                   + " process has answered for it. Start a new run.",
-              identity.name(), run.id());
-      LOG.error("{}", refusal);
+              identity.name(), run.id()));
+LOG.error("{}", refusal.sentence());
     }
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.run.privacy.Agreements;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.RunDefinition;
@@ -69,7 +70,7 @@ class RoundChecksTest {
   private String refusal(RunDefinition run, Map<String, ByteBuffer> known) {
     ContributorsNamed named =
         new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
-    return new RoundChecks(run, known).refusal(named, submissions, START).orElse("");
+    return new RoundChecks(run, Agreements.to(known)::knows).refusal(named, submissions, START).orElse("");
   }
 
   @Test

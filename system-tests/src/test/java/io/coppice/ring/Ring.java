@@ -1,5 +1,7 @@
 package io.coppice.ring;
 
+import io.coppice.audit.Owner;
+import io.coppice.run.privacy.Agreements;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
@@ -91,7 +93,7 @@ abstract class Ring implements AutoCloseable {
   void startKeeper(Partners partners, String partner, Path directory) {
     try {
       KeeperIdentity owner =
-          new KeeperIdentity(partner, partners.key(partner), partners.known(), true, Consent.TRIAL);
+          new KeeperIdentity(partner, partners.key(partner), new Owner(Consent.TRIAL, Agreements.to(partners.known())), true);
       KeeperService keeper =
           new KeeperService(
               wayOf(partner),

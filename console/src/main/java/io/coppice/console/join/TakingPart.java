@@ -1,5 +1,7 @@
 package io.coppice.console.join;
 
+import io.coppice.audit.Owner;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -33,11 +35,12 @@ public final class TakingPart implements AutoCloseable {
 
   public TakingPart(PartnerHome home, Log log, Dataset data) {
     Map<String, ByteBuffer> partners = home.known();
-    SimpleMeterRegistry meters = new SimpleMeterRegistry();
+    Owner owner = new Owner(home.consent(), Agreements.to(partners));
+SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
         new KeeperService(
             log,
-            new KeeperIdentity(home.partner(), home.key(), partners, true, home.consent()),
+            new KeeperIdentity(home.partner(), home.key(), owner, true),
             home.keeperDirectory(),
             meters);
     agent =
@@ -47,7 +50,7 @@ public final class TakingPart implements AutoCloseable {
                 Partners.agentOf(home.partner()),
                 AgentKey.in(home.keyFile()),
                 home.consent(),
-                Optional.of(new PrivacyDemand(partners, List.of(home.partner())))),
+                Optional.of(new PrivacyDemand(owner, List.of(home.partner())))),
             List.of(),
             run -> AgentData.of(data),
             device,

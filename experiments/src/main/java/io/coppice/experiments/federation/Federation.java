@@ -1,5 +1,7 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.audit.Owner;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -239,7 +241,7 @@ public final class Federation implements AutoCloseable {
           closeLater(
               new KeeperService(
                   log,
-                  new KeeperIdentity(name, key(directory, name).pair(), known, true, Consent.TRIAL),
+                  new KeeperIdentity(name, key(directory, name).pair(), new Owner(Consent.TRIAL, Agreements.to(known)), true),
                   created(directory.resolve("keepers").resolve(name)),
                   new SimpleMeterRegistry()));
       keepers.add(keeper);

@@ -1,0 +1,82 @@
+package io.coppice.audit;
+
+import java.util.HashMap;
+import java.util.Map;
+import io.coppice.schemas.Partner;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Consent;
+import java.util.Set;
+import io.coppice.run.privacy.Agreements;
+import java.util.Optional;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.run.log.Log;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+
+/** Decides for the owner of an agent or keeper which runs they join. Both may share it. */
+public final class Owner {
+
+  /**
+   * Why a partner does not take part.
+   *
+   * @param reason for the operator
+   * @param sentence for the partner
+   */
+  public record Objection(AbsenceReason reason, String sentence) {}
+
+  private final Consent consent;
+  private final Agreements agreements;
+
+  /** What is wrong with the weights of continued runs, by id. Finding out takes a whole audit. */
+  private final Map<String, Optional<String>> lineages = new HashMap<>();
+
+  public Owner(Consent consent, Agreements agreements) {
+    this.consent = consent;
+    this.agreements = agreements;
+  }
+
+  public boolean knows(Partner partner) {
+    return agreements.knows(partner);
+  }
+
+  /** What speaks against the partners of a private run. An answer of the owner can change it. */
+  public Optional<Objection> toPartners(RunDefinition run) {
+    return objection(run, run.partners(), agreements.toRun(run.partners()));
+  }
+
+  /** The same for the partners that have contributed to a round. */
+  public Optional<Objection> toSum(RunDefinition run, Set<Partner> partners) {
+    return objection(run, partners, agreements.toSum(partners));
+  }
+
+  private static Optional<Objection> objection(RunDefinition run, Set<Partner> partners, Optional<Boolean> answer) {
+    if (answer.orElse(false)) {
+      return Optional.empty();
+    }
+    return Optional.of(new Objection(answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED,
+        "Run %s waits: you have not agreed to exactly these partners and their keys: %s.".formatted(run.id(), Agreements.names(partners))));
+  }
+
+  /** What speaks against the settings and initial weights of a private run. */
+  public Optional<Objection> toDefinition(Log log, RunDefinition run) throws InterruptedException {
+    TrainingRun definition = run.definition();
+    boolean isComputed = consent.definition().isEmpty() && definition.getModel() != null && definition.getModel().getFrom() != null;
+    Optional<String> fault = isComputed
+        ? lineageFault(log, run).or(() -> Consent.TRIAL.withSamples(consent.samples()).refusal(definition))
+        : consent.refusal(definition);
+    return fault.map(sentence -> new Objection(AbsenceReason.CONSENT, sentence));
+  }
+
+  /** Invented partners could have trained any weights. */
+  private synchronized Optional<String> lineageFault(Log log, RunDefinition run) throws InterruptedException {
+    String earlier = run.definition().getModel().getFrom().getRun();
+    List<Partner> strangers = log.find(Optional.of(earlier)).stream().flatMap(found -> found.partners().stream()).filter(partner -> !knows(partner)).toList();
+    if (!strangers.isEmpty()) {
+      return Optional.of("Run %s continues run %s, which had partners that you do not know: %s.".formatted(run.id(), earlier, Agreements.names(strangers)));
+    }
+    if (!lineages.containsKey(run.id())) {
+      lineages.put(run.id(), Lineage.fault(log, run));
+    }
+    return lineages.get(run.id());
+  }
+}

@@ -1,0 +1,56 @@
+package io.coppice.run.privacy;
+
+import java.util.Map;
+import io.coppice.schemas.Partner;
+import java.util.Set;
+import java.nio.ByteBuffer;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * With whom the owner of an agent or keeper trains. Sums with and without a partner show what that
+ * partner adds, so owners agree to whole sets of partners.
+ */
+public interface Agreements {
+
+  /** Whether the owner has this key from the partner itself, not only from the operator. */
+  boolean knows(Partner partner);
+
+  /** Whether the owner agrees to runs of exactly these partners; empty until it answers. */
+  Optional<Boolean> toRun(Set<Partner> partners);
+
+  /** Whether it agrees to a sum of the updates of exactly these partners. */
+  default Optional<Boolean> toSum(Set<Partner> partners) {
+    return toRun(partners);
+  }
+
+  /**
+   * Agrees to one set. Nobody can be asked, so rounds may close without stragglers.
+   *
+   * @param keys public keys by name
+   */
+  static Agreements to(Map<String, ByteBuffer> keys) {
+    return new Agreements() {
+      @Override
+      public boolean knows(Partner partner) {
+        return partner.getPublicKey().equals(keys.get(partner.getName()));
+      }
+
+      @Override
+      public Optional<Boolean> toRun(Set<Partner> partners) {
+        return Optional.of(partners.size() == keys.size() && partners.stream().allMatch(this::knows));
+      }
+
+      @Override
+      public Optional<Boolean> toSum(Set<Partner> partners) {
+        return Optional.of(true);
+      }
+    };
+  }
+
+  /** The names of partners, for people. */
+  static String names(Collection<Partner> partners) {
+    return partners.stream().map(Partner::getName).sorted().collect(Collectors.joining(", "));
+  }
+}
