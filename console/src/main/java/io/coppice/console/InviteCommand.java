@@ -1,5 +1,7 @@
 package io.coppice.console;
 
+import io.coppice.service.ClusterOptions;
+import picocli.CommandLine;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Invitation;
@@ -42,10 +44,10 @@ final class InviteCommand implements Callable<Integer> {
         coalition.partners().withdraw(name);
         out.printf("%s is no longer invited.%n", name);
       }
-      out.flush();
-      return 0;
-    }
-    for (String name : names) {
+      tellStranded(coalition, out);
+return 0;
+}
+for (String name : names) {
       Optional<Partner> partner = coalition.partners().find(name);
       if (!again && partner.flatMap(Partner::agent).isPresent()) {
         throw UserError.badInput(
@@ -62,9 +64,20 @@ final class InviteCommand implements Callable<Integer> {
         "%nGive each partner its file, and nobody else. The partner then runs:%n"
             + "  coppice join %s --data PATIENTS.csv%n",
         file(names.getFirst()));
-    out.flush();
-    return 0;
-  }
+    if (again) {
+tellStranded(coalition, out);
+}
+return 0;
+}
+
+private void tellStranded(Coalition coalition, PrintWriter out) throws InterruptedException {
+try {
+ClusterOptions cluster = CommandLine.populateCommand(new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
+CoalitionDefaults.stranded(coalition, cluster.open()).forEach(out::println);
+} catch (UserError e) {
+out.println("The log does not answer; 'coppice run start' will name runs that cannot continue.");
+}
+}
 
   private static Path file(String name) {
     return Path.of(name + ".invitation");

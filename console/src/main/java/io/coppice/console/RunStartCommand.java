@@ -81,7 +81,7 @@ final class RunStartCommand implements Callable<Integer> {
     RunDraft draft = RunOptions.draft(spec).orElse("privacy", "true");
     Optional<Coalition> coalition = Coalition.find(directory);
     if (coalition.isPresent()) {
-      draft = CoalitionDefaults.of(draft, coalition.get());
+      draft = CoalitionDefaults.of(draft, coalition.get(), notes::add);
     }
     if (from != null) {
       draft = Continuation.of(draft, cluster.open(), from);

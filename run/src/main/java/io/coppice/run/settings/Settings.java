@@ -51,7 +51,7 @@ public final class Settings {
    * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
    * with a lower quorum, so agents and keepers need no limit of their own.
    */
-  private static final int LEAST_PARTNERS = 3;
+  public static final int LEAST_PARTNERS = 3;
 
   private static final String PRUNEFL = "prunefl";
 
