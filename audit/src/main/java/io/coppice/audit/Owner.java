@@ -69,13 +69,17 @@ public final class Owner {
 
   /** Invented partners could have trained any weights. */
   private synchronized Optional<String> lineageFault(Log log, RunDefinition run) throws InterruptedException {
-    String earlier = run.definition().getModel().getFrom().getRun();
-    List<Partner> strangers = log.find(Optional.of(earlier)).stream().flatMap(found -> found.partners().stream()).filter(partner -> !knows(partner)).toList();
+    String id = run.definition().getModel().getFrom().getRun();
+RunDefinition earlier = log.find(Optional.of(id)).orElse(null);
+if (earlier == null) {
+return Optional.of("Run %s continues run %s, which the log lacks.".formatted(run.id(), id));
+}
+List<Partner> strangers = earlier.partners().stream().filter(one -> !knows(one)).toList();
     if (!strangers.isEmpty()) {
-      return Optional.of("Run %s continues run %s, which had partners that you do not know: %s.".formatted(run.id(), earlier, Agreements.names(strangers)));
+      return Optional.of("Run %s continues run %s, which had partners that you do not know: %s.".formatted(run.id(), id, Agreements.names(strangers)));
     }
     if (!lineages.containsKey(run.id())) {
-      lineages.put(run.id(), Lineage.fault(log, run));
+      lineages.put(run.id(), Lineage.fault(log, run, earlier));
     }
     return lineages.get(run.id());
   }

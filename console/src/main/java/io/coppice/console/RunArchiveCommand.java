@@ -38,6 +38,7 @@ import io.coppice.run.user.CoppiceVersion;
 import io.coppice.audit.bundle.BundleEvidence;
 import picocli.CommandLine.ArgGroup;
 import java.nio.file.DirectoryStream;
+import io.coppice.run.draft.Continuation;
 
 /**
  * {@code coppice run archive}. Kafka deletes only the start of a partition, and runs share

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import java.util.function.UnaryOperator;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.RunDefinition;
@@ -11,9 +12,15 @@ import java.util.Optional;
  * @param train samples to train on, at least 1
  * @param holdOut samples to evaluate on if the run asks the agents to
  * @param initialPruning samples for initial pruning; if empty, they are drawn from {@code train}
+ * @param privately chooses those of the fitted training samples that a private run may use
  */
 public record AgentData(
-    Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
+    Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning, UnaryOperator<Dataset> privately) {
+
+/** Data that do not change. */
+public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
+this(train, holdOut, initialPruning, UnaryOperator.identity());
+}
 
   /** Training data only. */
   public static AgentData of(Dataset train) {
@@ -26,6 +33,7 @@ public record AgentData(
    * @throws DataFormatException if they do not fit the run
    */
   AgentData fit(RunDefinition run) {
-    return new AgentData(run.fit(train), holdOut.map(run::fit), initialPruning.map(run::fit));
+    Dataset fitted = run.fit(train);
+return new AgentData(run.isPrivate() ? privately.apply(fitted) : fitted, holdOut.map(run::fit), initialPruning.map(run::fit));
   }
 }

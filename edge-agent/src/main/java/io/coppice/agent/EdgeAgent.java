@@ -309,7 +309,7 @@ private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
       AgentData fitted = ownData.fit(run);
       if (run.isPrivate()) {
         // The run's classes may leave out all but a few.
-        refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(fitted.train().size()));
+        refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(fitted.train().people()));
         refuseIf(AbsenceReason.DATA, Consent.scalingFault(fitted.train(), run.definition()));
       }
       fitted.train().notes().forEach(note -> LOG.warn("run {}: {}", run.id(), note));

@@ -34,7 +34,9 @@ public final class SharedDevice implements AutoCloseable {
   /** Long enough for a small network to be measured many times. */
   private static final Duration MEASURING_TIME = Duration.ofMillis(2500);
 
-  private record Shape(Architecture architecture, Loss loss, int batchSize) {}
+  private static final Duration REST = Duration.ofSeconds(3);
+
+private record Shape(Architecture architecture, Loss loss, int batchSize) {}
 
   private record Round(Shape shape, int localSteps, boolean withImportance) {}
 
@@ -43,6 +45,7 @@ public final class SharedDevice implements AutoCloseable {
   private final Map<Shape, Queue<LocalTrainer>> idle = new ConcurrentHashMap<>();
   private final ReentrantLock measuring = new ReentrantLock();
   private final Map<Round, CostProfiler.Profile> profiles = new HashMap<>();
+private volatile long lastUse = System.nanoTime();
 
   /**
    * @param places agents that may compute at the same time, at least 1
@@ -67,11 +70,17 @@ public final class SharedDevice implements AutoCloseable {
     try {
       return work.get();
     } finally {
+lastUse = System.nanoTime();
       places.release();
     }
   }
 
-  /** Trains as soon as there is a place. */
+  /** Whether no run has needed the device lately. */
+public boolean isIdle() {
+return places.availablePermits() > 0 && System.nanoTime() - lastUse > REST.toNanos();
+}
+
+/** Trains as soon as there is a place. */
   <V> V train(Architecture architecture, Loss loss, int batchSize, Function<LocalTrainer, V> work)
       throws InterruptedException {
     Shape shape = new Shape(architecture, loss, batchSize);

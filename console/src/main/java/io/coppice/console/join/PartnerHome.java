@@ -1,5 +1,9 @@
 package io.coppice.console.join;
 
+import java.nio.file.NoSuchFileException;
+import java.util.stream.Stream;
+import java.util.stream.Collectors;
+import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.relay.Partners;
@@ -26,7 +30,11 @@ import java.util.TreeMap;
 public record PartnerHome(String partner, Path directory) {
 
   private static final String PROPERTIES = "relay.properties";
-  private static final String KNOWN = "partners.txt";
+  private static final String PROXY = "relay.proxy=";
+private static final String DATA = "data-path";
+
+/** The question whether to take part at all. */
+static final String CONSENT = "consent";
 
   /** The question whether runs may bring networks of their own. */
   public static final String ANY_NETWORK = "any-network";
@@ -40,15 +48,11 @@ public record PartnerHome(String partner, Path directory) {
   /**
    * Takes the directory for this process.
    *
-   * @throws UserError if another one has it
-   */
-  public LockFile lock() {
-    try {
-      return LockFile.take(directory.resolve("lock"))
-          .orElseThrow(
-              () ->
-                  UserError.failed(
-                      "Partner " + partner + " is running already, in " + directory + "."));
+   * @return empty if another one has it
+ */
+public Optional<LockFile> lock() {
+try {
+return LockFile.take(directory.resolve("lock"));
     } catch (IOException e) {
       throw cannotWrite(e);
     }
@@ -68,44 +72,41 @@ public record PartnerHome(String partner, Path directory) {
   }
 
   /**
-   * Reaches the log: redeems the invitation with the first call, and renews the voucher later.
-   *
-   * @param proxy empty for that of the environment
-   */
-  public Log connect(Invitation invitation, Optional<String> proxy) {
-    Membership member =
-        new Membership(invitation.address(), partner, keyFile(), invitation.certificate(), proxy);
-    invitation.redeem(member, Partners.agentOf(partner, key()));
-    write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
-    return Log.of(member.cluster());
-  }
+ * How this partner reaches the relay.
+ *
+ * @param proxy empty for the same as last time; {@code none} for that of the environment
+ */
+public Membership member(Invitation invitation, Optional<String> proxy) {
+Optional<String> last = lines(PROPERTIES).stream().filter(line -> line.startsWith(PROXY)).map(line -> line.substring(PROXY.length())).findAny();
+return new Membership(invitation.address(), partner, keyFile(), invitation.certificate(), proxy.or(() -> last).filter(url -> !url.equals("none")));
+}
 
-  /** The public keys of the partners that this one has compared by phone. */
-  public Map<String, ByteBuffer> known() {
-    return Files.exists(file(KNOWN)) ? TrustedKeysFile.readKeys(file(KNOWN)) : Map.of();
-  }
+/** Reaches the log: redeems the invitation with the first call, and renews the voucher later. */
+public Log connect(Invitation invitation, Membership member) {
+invitation.redeem(member, Partners.agentOf(partner, key()));
+write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
+return Log.of(member.cluster());
+}
 
-  public void know(Map<String, ByteBuffer> partners) {
-    StringBuilder text = new StringBuilder("# Partners whose keys were compared by phone.\n");
-    new TreeMap<>(partners)
-        .forEach(
-            (name, key) ->
-                text.append(TrustedKeysFile.line(name, Signatures.publicKey(key))).append('\n'));
-    write(KNOWN, text.toString());
-  }
+/** Where the partner's data were last time. */
+public Optional<Path> data() {
+return lines(DATA).stream().findFirst().map(Path::of);
+}
 
-  /** What the partner has answered to a question; empty if it was never asked. */
-  public Optional<Boolean> answer(String question) {
-    try {
-      return Files.exists(file(question))
-          ? Optional.of(Files.readString(file(question)).startsWith("yes"))
-          : Optional.empty();
-    } catch (IOException e) {
-      throw cannotWrite(e);
-    }
-  }
+public void remember(Path data) {
+write(DATA, data.toAbsolutePath().normalize() + "\n");
+}
 
-  /** What the partner agrees to in a run's definition. */
+/** What the partner has answered to a question; empty if it was never asked. */
+Optional<Boolean> answer(String question) {
+return lines(question).stream().findFirst().map(line -> line.startsWith("yes"));
+}
+
+public boolean hasConsented() {
+return answer(CONSENT).orElse(false);
+}
+
+/** What the partner agrees to in a run's definition. */
   Consent consent() {
     return answer(ANY_NETWORK).orElse(false) ? Consent.TRIAL : Consent.ANY;
   }
@@ -127,7 +128,22 @@ public record PartnerHome(String partner, Path directory) {
     return directory.resolve(name);
   }
 
-  private void write(String name, String text) {
+  /** The lines of a file without comments; none if it is missing. */
+public List<String> lines(String name) {
+try {
+return Files.readAllLines(file(name)).stream().filter(line -> !line.isBlank() && !line.startsWith("#")).toList();
+} catch (NoSuchFileException e) {
+return List.of();
+} catch (IOException e) {
+throw UserError.badInput(e, "%s cannot be read: %s.", file(name), e.getMessage());
+}
+}
+
+void write(String name, String comment, Stream<?> lines) {
+write(name, lines.map(String::valueOf).collect(Collectors.joining("\n", "# " + comment + "\n", "\n")));
+}
+
+void write(String name, String text) {
     try {
       WholeFile.writeSecret(file(name), text.getBytes(UTF_8));
     } catch (IOException e) {

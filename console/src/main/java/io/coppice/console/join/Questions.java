@@ -1,5 +1,21 @@
 package io.coppice.console.join;
 
+import java.util.Set;
+import io.coppice.schemas.Signatures;
+import java.util.Collections;
+import io.coppice.run.RunDefinition;
+import java.util.stream.Collectors;
+import java.util.TreeSet;
+import io.coppice.run.ledger.RunState;
+import java.util.stream.Stream;
+import java.util.HashSet;
+import java.time.Duration;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Contributor;
+import io.coppice.run.privacy.Agreements;
+import java.util.function.Predicate;
+import io.coppice.run.settings.Settings;
+import java.util.Optional;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.KeyWords;
 import io.coppice.run.relay.RelayTransport;
@@ -23,66 +39,152 @@ import java.util.TreeMap;
 /** Asks a partner what only people can know, and remembers the answers. */
 public final class Questions {
 
-  private static final String CONSENT = "consent";
+  
 
   private final PartnerHome home;
-  private final PrintWriter out;
+  private final PartnerSets sets;
+private final Log log;
+private final PrintWriter out;
   private final BufferedReader in =
       new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()));
 
-  public Questions(PartnerHome home, PrintWriter out) {
-    this.home = home;
-    this.out = out;
-  }
+  /** A "no" counts until the next start. */
+private final Set<Set<Partner>> asked = new HashSet<>();
 
-  /** Waits until everybody has joined, and asks what the partner has not answered yet. */
-  public void ask(Log log, StopSignal stop) throws Exception {
-    Map<String, ByteBuffer> partners = stop.untilThere(out, () -> joined(log));
-    if (!home.known().entrySet().containsAll(partners.entrySet())) {
-      compareKeys(partners);
-    }
-    home.know(partners);
-    askConsent(partners.keySet());
-  }
+public Questions(PartnerHome home, Log log, PrintWriter out) {
+this.home = home;
+this.sets = new PartnerSets(home);
+this.log = log;
+this.out = out;
+}
 
-  /** The operator could invent partners, so people compare new keys by phone. */
-  private void compareKeys(Map<String, ByteBuffer> partners) {
-    out.println("\nCall the other partners. Each one reads out the words next to its own name:\n");
-    int width = partners.keySet().stream().mapToInt(String::length).max().orElse(0);
-    partners.forEach(
-        (name, key) ->
-            out.printf(
-                "  %-" + width + "s  %s%s%n",
-                name,
-                KeyWords.of(name, key),
-                name.equals(home.partner()) ? "   <- you read these" : ""));
-    if (!isYes("\nDid you hear the same words from everybody?")) {
-      throw UserError.failed(
-          "Then somebody may be listening, or pretend to be a partner: tell the operator. Nothing"
-              + " was sent.");
-    }
-  }
+/** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
+public void askFirst() throws InterruptedException {
+if (!home.hasConsented()) {
+Set<Partner> partners = awaitPartners();
+Set<Partner> former = showWords(partners);
+if (!isYes("\nDid you hear the same words from everybody?")) {
+throw UserError.failed("Then somebody may be listening, or pretend to be a partner: tell the operator. Nothing was sent.");
+}
+askConsent(partners);
+agree(partners, former);
+home.remember(PartnerHome.CONSENT, true);
+}
+askAboutNetworks();
+}
 
-  private static Map<String, ByteBuffer> joined(Log log) {
-    Map<String, ByteBuffer> joined = new TreeMap<>();
-    List<String> missing = new ArrayList<>();
-    for (String line : RelayTransport.of(log.cluster()).partners().lines().toList()) {
-      if (line.contains(" ")) {
-        TrustedKey agent = TrustedKeysFile.parse("", line);
-        joined.put(agent.getPartner(), agent.getPublicKey());
-      } else {
-        missing.add(line);
-      }
-    }
-    if (!missing.isEmpty()) {
-      throw UserError.notYet(
-          "Not everybody has joined. Still missing: %s.", String.join(", ", missing));
-    }
-    return joined;
-  }
+private Set<Partner> awaitPartners() throws InterruptedException {
+for (List<String> told = List.of(); ; Thread.sleep(Duration.ofSeconds(1))) {
+List<String> invited = invited();
+List<RunDefinition> own = log.runs().stream().filter(run -> isOwn(run.partners())).toList();
+Optional<Set<Partner>> found = Stream.concat(needed(own), joined(invited).stream()).findFirst();
+if (found.isPresent()) {
+return found.get();
+}
+if (!invited.equals(told)) {
+told = invited;
+List<String> missing = invited.stream().filter(line -> !line.contains(" ")).toList();
+out.printf("Not everybody has joined. Still missing: %s. Waiting ...%n", missing.isEmpty() ? "further invitations" : String.join(", ", missing));
+}
+}
+}
 
-  private void askConsent(Collection<String> partners) {
-    if (home.answer(CONSENT).isEmpty()) {
+/** A line for each partner. Those who have not joined have only a name. */
+List<String> invited() {
+return RelayTransport.of(log.cluster()).partners().lines().toList();
+}
+
+/** The coalition, if everybody has joined. */
+private Optional<Set<Partner>> joined(List<String> invited) {
+return Optional.of(invited.stream().filter(line -> line.contains(" ")).map(line -> TrustedKeysFile.parse("", line)).map(agent -> new Partner(agent.getPartner(), agent.getPublicKey())).collect(Collectors.toSet()))
+.filter(all -> all.size() >= Math.max(invited.size(), Settings.LEAST_PARTNERS));
+}
+
+private boolean isOwn(Set<Partner> partners) {
+return partners.contains(new Partner(home.partner(), Signatures.encode(home.key().getPublic())));
+}
+
+/** The partners of unfinished runs, or of their sums that wait for keepers. */
+private Stream<Set<Partner>> needed(List<RunDefinition> runs) {
+return log.states(runs).stream().filter(state -> !state.isOver() && isOwn(state.run().partners())).flatMap(state -> Stream.concat(Stream.of(state.run().partners()), summed(state).stream()));
+}
+
+private static Optional<Set<Partner>> summed(RunState state) {
+RunDefinition run = state.run();
+return state.named().map(named -> run.partnersOf(named.getContributors().stream().map(Contributor::getAgentId).toList()))
+.map(names -> run.partners().stream().filter(partner -> names.contains(partner.getName())).collect(Collectors.toSet()));
+}
+
+/**
+ * Asks about the sets of partners that these runs wait for, and about newcomers.
+ *
+ * @return whether there was a question
+ */
+public boolean askAbout(List<RunDefinition> runs) {
+// A newcomer calls before its first run, so the others need its words now.
+Optional<Set<Partner>> grown = joined(invited()).filter(all -> !all.stream().allMatch(sets::knows));
+List<Set<Partner>> open = Stream.concat(needed(runs), grown.stream()).filter(partners -> !sets.toRun(partners).orElse(false) && !asked.contains(partners)).distinct().toList();
+open.forEach(this::ask);
+return !open.isEmpty();
+}
+
+private void ask(Set<Partner> partners) {
+out.printf("%nA new set of partners: %s.%n", Agreements.names(partners));
+sets.agreed().stream().map(before -> Agreements.names(Stream.concat(before.stream(), partners.stream()).filter(one -> before.contains(one) != partners.contains(one)).toList()))
+.filter(names -> !names.isEmpty())
+.forEach(names -> out.printf("Comparing its sums with earlier ones shows what the data of %s add.%n", names));
+boolean areKnown = partners.stream().allMatch(sets::knows);
+Set<Partner> former = areKnown ? Set.of() : showWords(partners);
+asked.add(partners);
+Optional<Boolean> answer = answer(areKnown ? "Do you agree to train with this set?" : "\nDid you hear the same words, and do you agree to train with this set?");
+if (answer.isEmpty()) {
+out.printf("%nThe question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
+} else if (answer.get()) {
+agree(partners, former);
+out.println("Agreed.");
+} else if (!sets.toRun(partners).orElse(false)) { // unless another terminal was faster
+sets.add(PartnerSets.NO, partners);
+out.println("You stay out of their runs. To be asked again, run 'coppice join' once more.");
+}
+}
+
+private void agree(Set<Partner> partners, Set<Partner> former) {
+if (!former.stream().allMatch(sets::knows)) {
+sets.add(PartnerSets.KNOWN, former);
+}
+sets.add(PartnerSets.YES, partners);
+}
+
+/** Everybody who has trained a model with one of these partners. */
+private Set<Partner> trained(Set<Partner> partners) {
+return log.states(log.runs()).stream().filter(state -> state.closedRounds() > 0).map(state -> state.run().partners()).filter(earlier -> !Collections.disjoint(earlier, partners)).flatMap(Set::stream).collect(Collectors.toCollection(HashSet::new));
+}
+
+/**
+ * The operator could invent partners, so people compare new keys by phone.
+ *
+ * @return former partners, whose models later runs may continue
+ */
+private Set<Partner> showWords(Set<Partner> partners) {
+Set<Partner> former = trained(partners);
+former.removeAll(partners);
+out.println("\nCall the other partners. Each one reads out the words next to its own name:\n");
+showWords(partners, partner -> isOwn(Set.of(partner)));
+if (!former.isEmpty()) {
+out.println("\nThese have left. A partner who knew them reads out their words:\n");
+showWords(former, sets::knows);
+}
+return former;
+}
+
+private void showWords(Set<Partner> partners, Predicate<Partner> isReadHere) {
+int width = partners.stream().mapToInt(partner -> partner.getName().length()).max().orElse(1);
+for (Partner one : new TreeSet<>(partners)) {
+out.printf("  %-" + width + "s  %s%s%n", one.getName(), KeyWords.of(one.getName(), one.getPublicKey()), isReadHere.test(one) ? "   <- you read these" : "");
+}
+}
+
+private void askConsent(Set<Partner> partners) {
       out.printf(
           """
 
@@ -92,37 +194,42 @@ public final class Questions {
                    the model, hidden under random numbers. Only the sum of all changes can be read.
             data   Your data never leave this machine.
             when   In every private run of these partners, until you stop this command.
+            risk   If you join later than others, or leave, sums with and without you can be compared.
+                   That shows what your data add on average, such as the share of each class.
           """,
-          String.join(", ", partners));
+          Agreements.names(partners));
       if (!isYes("Do you agree?")) {
         throw UserError.failed("Without your consent, nothing happens.");
       }
-      home.remember(CONSENT, true);
-    }
+      }
+
+private void askAboutNetworks() {
     if (home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
       out.println(
           """
 
           The operator may bring a network with weights of its own. Somebody who crafts such weights
-          could make a sum show single samples.\
+          could make a sum show single samples. Models that you have trained together need no such trust.\
           """);
       home.remember(PartnerHome.ANY_NETWORK, isYes("Do you trust the operator with that?"));
     }
   }
 
   private boolean isYes(String question) {
-    out.printf("%s [y/N] ", question);
-    out.flush();
-    try {
-      String answer = in.readLine();
-      if (answer == null) {
-        throw UserError.badInput(
-            "This question needs an answer: run the command in a terminal once. Later starts"
-                + " remember it.");
-      }
-      return answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
-    } catch (IOException e) {
-      throw UserError.failed(e, "The answer cannot be read: " + e.getMessage() + ".");
-    }
-  }
+return answer(question).orElseThrow(() -> UserError.badInput("This question needs an answer: run 'coppice join' in a terminal once."));
+}
+
+/** Empty if there is nobody to ask. */
+private Optional<Boolean> answer(String question) {
+out.printf("%s [y/N] ", question);
+out.flush();
+try {
+while (System.console() != null && System.console().isTerminal() && in.ready()) {
+in.readLine(); // typed days ago, so it is no answer
+}
+return Optional.ofNullable(in.readLine()).map(line -> line.strip().toLowerCase(Locale.ROOT).startsWith("y"));
+} catch (IOException e) {
+return Optional.empty(); // the process is in the background
+}
+}
 }

@@ -1,77 +1,163 @@
 package io.coppice.console.join;
 
-import io.coppice.audit.Owner;
-import io.coppice.run.privacy.Agreements;
-import io.coppice.agent.AgentData;
-import io.coppice.agent.AgentIdentity;
-import io.coppice.agent.AgentKey;
-import io.coppice.agent.AgentService;
-import io.coppice.agent.DeviceLink;
-import io.coppice.agent.EdgeAgent;
-import io.coppice.agent.PrivacyDemand;
-import io.coppice.agent.SharedDevice;
-import io.coppice.keeper.KeeperIdentity;
-import io.coppice.keeper.KeeperService;
-import io.coppice.learning.data.Dataset;
-import io.coppice.relay.Partners;
-import io.coppice.run.log.Log;
-import io.coppice.service.StopSignal;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import java.io.PrintWriter;
-import java.nio.ByteBuffer;
-import java.time.Duration;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
+import io.coppice.agent.SharedDevice;
+import io.coppice.agent.PrivacyDemand;
+import java.util.ArrayList;
+import org.slf4j.Logger;
+import java.util.LinkedHashSet;
+import io.coppice.service.StopSignal;
+import java.time.LocalDate;
+import io.coppice.agent.DeviceLink;
+import java.util.concurrent.TimeUnit;
+import io.coppice.agent.AgentService;
+import java.util.concurrent.Executors;
+import java.util.HashSet;
+import io.coppice.agent.EdgeAgent;
+import java.time.Duration;
+import io.coppice.run.log.Log;
+import io.coppice.agent.AgentIdentity;
+import java.io.PrintWriter;
+import java.util.List;
+import io.coppice.audit.Owner;
+import org.slf4j.LoggerFactory;
+import io.coppice.keeper.KeeperService;
+import io.coppice.agent.AgentKey;
+import io.coppice.run.user.UserError;
+import io.coppice.testing.Partners;
+import java.util.function.Predicate;
+import java.util.Optional;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.coppice.run.relay.RelayException;
+import io.coppice.keeper.KeeperIdentity;
+import java.time.ZoneId;
+import java.util.concurrent.ScheduledExecutorService;
 
-/** A partner's agent and keeper in this process. They do what it has answered. */
+/** A partner's agent and keeper in this process, and the chores that keep them going for years. */
 public final class TakingPart implements AutoCloseable {
 
-  private final SharedDevice device = new SharedDevice(1);
+  /** The file with the newest lines that were told, for people who do not see a service. */
+  public static final String NEWS = "news.txt";
+
+  private static final int NEWS_LINES = 12;
+  private static final Logger LOG = LoggerFactory.getLogger(TakingPart.class);
+
+  /** A thread for each, because one may wait for a person or the relay for days. */
+private final ScheduledExecutorService chores = Executors.newScheduledThreadPool(4, Thread.ofPlatform().daemon().factory());
+
+private final SharedDevice device = new SharedDevice(1);
+  private final PartnerHome home;
+  private final Log log;
+  private final OwnData data;
+  private final PrintWriter out;
   private final AgentService agent;
   private final KeeperService keeper;
+  private final Worth worth;
 
-  public TakingPart(PartnerHome home, Log log, Dataset data) {
-    Map<String, ByteBuffer> partners = home.known();
-    Owner owner = new Owner(home.consent(), Agreements.to(partners));
-SimpleMeterRegistry meters = new SimpleMeterRegistry();
-    keeper =
-        new KeeperService(
-            log,
-            new KeeperIdentity(home.partner(), home.key(), owner, true),
-            home.keeperDirectory(),
-            meters);
-    agent =
-        new AgentService(
-            log,
-            new AgentIdentity(
-                Partners.agentOf(home.partner()),
-                AgentKey.in(home.keyFile()),
-                home.consent(),
-                Optional.of(new PrivacyDemand(owner, List.of(home.partner())))),
-            List.of(),
-            run -> AgentData.of(data),
-            device,
-            DeviceLink.ofSpeed("100mbit"),
-            meters);
-    keeper.start();
-    agent.start();
+  /** What questions follow from, as of the last time that they were asked. */
+  private List<?> askedAbout = List.of();
+
+  /** Why the relay no longer takes this partner; null while it does. */
+  private volatile RelayException dismissal;
+
+  public TakingPart(PartnerHome home, Log log, OwnData data, PrintWriter out) {
+    this.home = home;
+    this.log = log;
+    this.data = data;
+    this.out = out;
+    Owner owner = new Owner(home.consent(), new PartnerSets(home));
+    SimpleMeterRegistry meters = new SimpleMeterRegistry();
+    keeper = new KeeperService(log, new KeeperIdentity(home.partner(), home.key(), owner, true), home.keeperDirectory(), meters);
+    AgentIdentity identity = new AgentIdentity(Partners.agentOf(home.partner()), AgentKey.in(home.keyFile()), home.consent(), Optional.of(new PrivacyDemand(owner, List.of(home.partner()))));
+    agent = new AgentService(log, identity, List.of(), run -> data.of(run, this::say), device, DeviceLink.ofSpeed("100mbit"), meters);
+    worth = new Worth(home, log, device, this::say);
   }
 
-  /** Prints what happens, until it is stopped. */
-  public void tell(PrintWriter out, StopSignal stop) throws InterruptedException {
-    Set<String> told = new LinkedHashSet<>();
-    while (!stop.await(Duration.ofSeconds(1))) {
+  /**
+   * Takes part, and tells what happens, until it is stopped.
+   *
+   * @param renewal gives the relay a new voucher
+   */
+  public void run(Questions questions, Runnable renewal, StopSignal stop) throws InterruptedException {
+    List<PartnerSets.Answer> answers = new PartnerSets(home).answers();
+worth.onNewSamples(data.newest());
+    keeper.start();
+    agent.start();
+    every(Duration.ofHours(1), renewal);
+    every(Duration.ofSeconds(2), () -> ask(questions, renewal));
+    every(data.interval(), this::takeNewData);
+    every(Duration.ofSeconds(1), worth::computeNext);
+    Set<String> told = Set.of();
+    
+    while (!stop.await(Duration.ofMillis(500))) {
+      if (dismissal != null) {
+        throw dismissal;
+      }
       Set<String> now = new LinkedHashSet<>(agent.faults());
       now.addAll(keeper.faults());
       agent.phases().forEach((run, phase) -> text(phase).ifPresent(t -> now.add(run + " " + t)));
-      now.stream().filter(line -> !told.contains(line)).forEach(out::println);
-      out.flush();
-      told.retainAll(now);
-      told.addAll(now);
+      now.stream().filter(Predicate.not(told::contains)).forEach(this::say);
+      told = now;
+      List<PartnerSets.Answer> newest = new PartnerSets(home).answers();
+      if (!newest.equals(answers)) {
+        answers = newest;
+        agent.reconsider();
+      }
+      worth.onRuns(agent.activeRunIds(), data::newest);
     }
+  }
+
+  /** Repeats a chore. A failure is told once, until the chore succeeds again. */
+private void every(Duration pause, Runnable chore) {
+Set<String> told = new HashSet<>();
+Runnable guarded = () -> {
+try {
+chore.run();
+told.clear();
+} catch (RuntimeException | OutOfMemoryError e) {
+if (dismissal == null && told.add(UserError.sentence(e))) {
+LOG.warn("a chore has failed", e);
+say(UserError.sentence(e));
+}
+}
+};
+var _ = chores.scheduleWithFixedDelay(guarded, pause.toMillis(), pause.toMillis(), TimeUnit.MILLISECONDS);
+}
+
+  private void ask(Questions questions, Runnable renewal) {
+    try {
+      List<?> now = List.of(questions.invited(), keeper.faults());
+      if (!now.equals(askedAbout)) {
+        Set<String> open = keeper.activeRunIds();
+        questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
+        askedAbout = now;
+      }
+    } catch (RelayException e) {
+      checkStillInvited(renewal);
+    }
+  }
+
+  private void checkStillInvited(Runnable renewal) {
+    try {
+      renewal.run();
+    } catch (RelayException e) {
+      dismissal = e.status() == 403 ? e : null;
+      throw e;
+    }
+  }
+
+  private void takeNewData() {
+    if (data.refresh(this::say)) {
+      worth.onNewSamples(data.newest());
+      agent.rejoin();
+    }
+  }
+
+  private synchronized void say(String line) {
+    out.println(line);
+    List<String> news = new ArrayList<>(home.lines(NEWS));
+    news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + line);
+    home.write(NEWS, "What happened last.", news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
   }
 
   private static Optional<String> text(EdgeAgent.Phase phase) {
@@ -85,6 +171,7 @@ SimpleMeterRegistry meters = new SimpleMeterRegistry();
 
   @Override
   public void close() {
+    chores.shutdown();
     agent.close();
     keeper.close();
     device.close();

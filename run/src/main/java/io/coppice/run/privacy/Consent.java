@@ -93,10 +93,10 @@ public record Consent(Optional<String> definition, int samples) {
   /**
    * Why an agent must not take part in a private run.
    *
-   * @param own its samples, without those that the run leaves out
+   * @param own the people in its data, without those that the run leaves out
    */
   public Optional<String> refusal(int own) {
-    return tooFew("The run can use only %d samples", own);
+    return tooFew("The run can use only %d samples of different people", own);
   }
 
   /**

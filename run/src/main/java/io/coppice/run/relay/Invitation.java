@@ -95,14 +95,18 @@ public record Invitation(
    *
    * @param agent the partner's agent, which has the same key
    * @throws RelayException if the relay refuses
+   * @throws UserError if it does not answer yet
    */
   public void redeem(Membership member, TrustedKey agent) {
     String line = TrustedKeysFile.line(agent);
     String signature =
         Base64.getEncoder()
             .encodeToString(Signatures.sign(redeemed(address, line), secret).array());
-    new RelayClient(member)
-        .askAsStranger("POST", "/v1/partners", (line + "\n" + signature).getBytes(UTF_8));
+    try {
+new RelayClient(member).tryAsStranger(new RelayClient.Request("POST", "/v1/partners", (line + "\n" + signature).getBytes(UTF_8)));
+} catch (RelayException e) {
+throw e.status() == RelayException.NO_ANSWER ? UserError.notYet(e, e.getMessage()) : e;
+}
   }
 
   /**

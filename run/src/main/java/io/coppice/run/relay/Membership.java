@@ -75,7 +75,12 @@ public record Membership(
     return lines.toString();
   }
 
-  URI uri() {
+  /** The same with the proxy of this environment, for a service that starts without it. */
+public Membership withProxyInUse() {
+return new Membership(address, partner, keyFile, certificate, proxy.or(() -> Proxy.url(System.getenv(), uri().getHost())));
+}
+
+URI uri() {
     return URI.create(address);
   }
 

@@ -43,7 +43,8 @@ public final class RelayClient {
   /** A silent proxy or relay is given up after this time, and what the body takes. */
   private static final Duration ANSWER = Duration.ofSeconds(30);
 
-  private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
+  private static final Duration CONNECTION = Duration.ofSeconds(10);
+private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
 
   static {
     // Otherwise Java sends no password to a proxy in front of HTTPS. It reads this only once.
@@ -85,7 +86,7 @@ public final class RelayClient {
   public RelayClient(Membership membership) {
     this.membership = membership;
     this.proxy = Proxy.of(membership.proxy(), System.getenv(), membership.uri().getHost());
-    HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(ANSWER);
+    HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(CONNECTION);
     proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
     try {
       this.http = builder.sslContext(TrustedAuthorities.with(membership.certificate())).build();
@@ -121,7 +122,12 @@ public final class RelayClient {
     }
   }
 
-  /** Asks without a login. */
+  /** Asks once without a login: a person is waiting. */
+void tryAsStranger(Request request) {
+accepted(answer(request, "", Duration.ZERO));
+}
+
+/** Asks without a login. */
   public byte[] askAsStranger(String method, String path, byte[] body) {
     return accepted(answer(new Request(method, path, body), "", PATIENCE));
   }
@@ -189,7 +195,8 @@ public final class RelayClient {
       }
       if (System.nanoTime() + pause.toNanos() > giveUp) {
         throw new RelayException(
-            0, failure, "The relay at %s does not answer (%s).", membership.address(), why);
+            RelayException.NO_ANSWER, failure, "The relay at %s does not answer (%s); %s.", membership.address(), why,
+proxy.map(way -> "check the proxy " + way).orElse("if your network needs a proxy, name it with 'coppice join --proxy'"));
       }
       sleep(pause);
       pause =

@@ -5,7 +5,10 @@ import static io.coppice.learning.Preconditions.format;
 /** A relay cannot be reached, or refuses a request. The message is one sentence for the user. */
 public final class RelayException extends RuntimeException {
 
-  private final int status;
+  /** The status if nobody has answered, but somebody may later. */
+static final int NO_ANSWER = -1;
+
+private final int status;
 
   /**
    * @param status of the answer; 0 if there was none
@@ -15,7 +18,7 @@ public final class RelayException extends RuntimeException {
     this.status = status;
   }
 
-  int status() {
+  public int status() {
     return status;
   }
 }

@@ -1,0 +1,172 @@
+package io.coppice.console.join;
+
+import java.util.Map;
+import io.coppice.learning.data.DataFormatException;
+import java.util.LinkedHashMap;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.learning.data.Feature;
+import java.util.Collections;
+import io.coppice.learning.data.Dataset;
+import java.util.stream.Collectors;
+import java.security.SecureRandom;
+import java.util.BitSet;
+import io.coppice.run.settings.SumRules;
+import java.util.List;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import java.util.stream.Stream;
+import java.util.HashMap;
+import java.nio.ByteBuffer;
+import io.coppice.learning.data.DataSpec;
+import java.util.stream.IntStream;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.net.URLEncoder;
+import java.util.function.IntPredicate;
+
+/**
+ * Chooses the samples for private runs, so that no difference of sums shows a person. Any two
+ * selections that were ever used are equal, or differ by at least 50 people.
+ */
+/*
+ * Comparing with the last selection is not enough. If 49 people stay out with one who was removed,
+ * they could return with a single new one. That differs from the first selection by two.
+ *
+ * The file has keyed hashes of a sample and its person in each line, and a bit for each selection.
+ */
+final class Lots {
+
+  private static final int LOT = SumRules.LEAST_SAMPLES;
+  private static final String FILE = "samples.txt";
+
+  private final PartnerHome home;
+
+  /** The number of each sample, by hash. */
+  private final Map<String, Integer> numbers = new LinkedHashMap<>();
+
+  /** By number of the sample. */
+  private final List<String> persons = new ArrayList<>();
+
+  /** Oldest first. */
+  private final List<BitSet> used = new ArrayList<>();
+
+  /** Tell rows apart. They stay the same, otherwise a further column would make all rows new. */
+  private final List<String> columns;
+
+  /** The numbers of the data's samples, by position. */
+  private final Map<Integer, Integer> present = new HashMap<>();
+
+  /**
+   * @param data as they were read
+   * @throws DataFormatException if their rows cannot be compared with those that were used
+   */
+  Lots(PartnerHome home, Dataset data) {
+    this.home = home;
+    List<String> lines = home.lines(FILE);
+    this.columns = lines.isEmpty() ? columns(data) : Stream.of(lines.getFirst().split(" ")).skip(1).map(name -> URLDecoder.decode(name, UTF_8)).toList();
+    try {
+      lines.stream().skip(1).map(line -> line.split(" ")).forEach(this::read);
+      ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
+      Map<Long, Integer> copies = new HashMap<>();
+      for (int i = 0; i < data.size(); i++) {
+        long content = data.content(i, columns);
+        present.put(data.position(i), number(hash(secret, content, copies.merge(content, 1, Integer::sum)), hash(secret, data.person(i))));
+      }
+    } catch (DataFormatException | IndexOutOfBoundsException e) {
+      throw new DataFormatException(e, "These data cannot be compared with those of earlier runs (%s); delete %s if at least %d people have changed.", e.getMessage(), home.file(FILE), LOT);
+    }
+  }
+
+  /** Row numbers and the date of an export change without any news about a person. */
+  private static List<String> columns(Dataset data) {
+    if (data.features().isEmpty() || !data.hasClasses()) {
+      return data.features();
+    }
+    DataSpec spec = data.labelled().spec();
+    return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream()).toList();
+  }
+
+  private static String hash(Object... values) {
+    return HexFormat.of().toHexDigits(ContentDigest.ofValues("Sample", values).getLong());
+  }
+
+  private void read(String[] line) {
+    int sample = number(line[0], line[1]);
+    for (int s = 0; s < line[2].length(); s++) {
+      if (s == used.size()) {
+        used.add(new BitSet());
+      }
+      used.get(s).set(sample, line[2].charAt(s) == '1');
+    }
+  }
+
+  private int number(String sample, String person) {
+    if (numbers.putIfAbsent(sample, persons.size()) == null) {
+      persons.add(person);
+    }
+    return numbers.get(sample);
+  }
+
+  /** The samples that a run has used before, or the others. */
+  Dataset used(Dataset data, boolean before) {
+    return part(data, sample -> used.stream().anyMatch(one -> one.get(sample)) == before);
+  }
+
+  private Dataset part(Dataset data, IntPredicate which) {
+    return data.subset(IntStream.range(0, data.size()).filter(i -> which.test(present.get(data.position(i)))).toArray());
+  }
+
+  private BitSet numbers(Dataset data) {
+    BitSet all = new BitSet();
+    IntStream.range(0, data.size()).forEach(i -> all.set(present.get(data.position(i))));
+    return all;
+  }
+
+  /**
+   * The samples that may be used.
+   *
+   * @param wanted the part of the data that a run can use
+   */
+  Dataset choose(Dataset wanted) {
+    BitSet chosen = numbers(wanted);
+    if (isAllowed(chosen)) {
+      return wanted;
+    }
+    // New samples wait, and the same others stay out as before.
+    for (BitSet earlier : used.reversed()) {
+      if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * LOT)) {
+        return part(wanted, earlier::get);
+      }
+    }
+    List<List<Integer>> people = new ArrayList<>(chosen.stream().boxed().collect(Collectors.groupingBy(persons::get)).values());
+    Collections.shuffle(people, new SecureRandom());
+    while (!isAllowed(chosen) && !people.isEmpty()) {
+      people.removeLast().forEach(chosen::clear);
+    }
+    return part(wanted, chosen::get);
+  }
+
+  private boolean isAllowed(BitSet selection) {
+    return used.contains(selection) || used.stream().allMatch(earlier -> differ(earlier, selection, LOT));
+  }
+
+  private boolean differ(BitSet one, BitSet other, int people) {
+    BitSet changed = (BitSet) one.clone();
+    changed.xor(other);
+    return changed.stream().mapToObj(persons::get).distinct().limit(people).count() == people;
+  }
+
+  /** Remembers a selection before it is used. */
+  void remember(Dataset chosen) {
+    BitSet selection = numbers(chosen);
+    if (!used.contains(selection)) {
+      used.add(selection);
+      String head = columns.stream().map(name -> URLEncoder.encode(name, UTF_8)).collect(Collectors.joining(" ", "columns ", ""));
+      home.write(FILE, "Which samples private runs have used. Without it, sums could show a new person.", Stream.concat(Stream.of(head), numbers.keySet().stream().map(this::line)));
+    }
+  }
+
+  private String line(String hash) {
+    int sample = numbers.get(hash);
+    return used.stream().map(one -> one.get(sample) ? "1" : "0").collect(Collectors.joining("", hash + " " + persons.get(sample) + " ", ""));
+  }
+}

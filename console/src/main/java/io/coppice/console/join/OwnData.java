@@ -1,0 +1,151 @@
+package io.coppice.console.join;
+
+import io.coppice.run.privacy.Consent;
+import java.nio.file.Path;
+import io.coppice.run.RunDefinition;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.DataFormatException;
+import java.util.Optional;
+import io.coppice.learning.data.Dataset;
+import java.io.UncheckedIOException;
+import io.coppice.run.user.Figures;
+import io.coppice.run.settings.SumRules;
+import java.nio.file.FileVisitOption;
+import java.time.Duration;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import java.nio.file.Files;
+import io.coppice.agent.AgentData;
+import io.coppice.learning.data.Split;
+import io.coppice.learning.random.SplitMix64;
+import java.io.IOException;
+
+/** A partner's file or directory. It is read again when it has changed. */
+public final class OwnData {
+
+  private static final int LEAST = SumRules.LEAST_SAMPLES;
+
+  private final PartnerHome home;
+  private final Path path;
+  private final Duration interval;
+  private Dataset newest;
+
+  /** Whether the newest data have fitted a run. */
+  private boolean isProven;
+
+  /** For runs that the newest data do not fit; null before the first change. */
+  private Dataset earlier;
+
+  /** Of the files when they were read, and when they were looked at last. */
+  private long stampRead;
+
+  private long stampSeen;
+
+  /**
+   * @throws DataFormatException if the data have mistakes, or too few samples
+   */
+  public OwnData(PartnerHome home, Path path, Consumer<String> say) {
+    this.home = home;
+    this.path = path;
+    long start = System.nanoTime();
+    stampRead = stamp();
+    interval = Duration.ofNanos(Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
+    newest = read(say);
+  }
+
+  /** Time between two looks: longer for many files. */
+  Duration interval() {
+    return interval;
+  }
+
+  /** A hash of the names, sizes and times of all files. */
+  private long stamp() {
+    Path own = home.directory().toAbsolutePath().normalize();
+Path all = path.toAbsolutePath().normalize();
+try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
+      return files.filter(file -> all.startsWith(own) || !file.startsWith(own))
+          .map(Path::toFile).mapToLong(file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified())).sum();
+    } catch (IOException | UncheckedIOException e) {
+      return 0; // the reader says what is wrong
+    }
+  }
+
+  private Dataset read(Consumer<String> say) {
+    Dataset data = Datasets.open(path, Split.TRAIN);
+    Dataset usable = data.hasClasses() ? data.labelled() : data;
+    if (usable.people() < LEAST) {
+      throw new DataFormatException("%s has %d samples of different people; a private run needs at least %d, or the sum could show them.", path, usable.people(), LEAST);
+    }
+    Dataset chosen = new Lots(home, data).choose(usable);
+    say.accept(path + ": " + Figures.count(data.size(), "sample") + (data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column")));
+    data.notes().forEach(say);
+    tellWaiting("The next run", chosen, usable, say);
+    return data;
+  }
+
+  private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
+    if (chosen.size() < all.size()) {
+      say.accept("%s uses %d of your %d samples. The others wait: at least %d people must change at once, or sums could show one.".formatted(run, chosen.size(), all.size(), LEAST));
+    }
+  }
+
+  /** Reads files that have changed, and have rested since the last call. Returns whether it did. */
+  boolean refresh(Consumer<String> say) {
+    long before = stampSeen;
+    stampSeen = stamp();
+    if (stampSeen == stampRead || stampSeen != before) {
+      return false;
+    }
+    stampRead = stampSeen;
+    try {
+      Dataset data = read(say);
+      if (stamp() == stampRead) {
+        take(data);
+        return true;
+      }
+    } catch (DataFormatException e) {
+      say.accept("Your earlier data stay in use: " + e.getMessage());
+    }
+    return false;
+  }
+
+  private synchronized void take(Dataset data) {
+    earlier = isProven || earlier == null ? newest : earlier;
+    newest = data;
+    isProven = false;
+  }
+
+  synchronized Dataset newest() {
+    return newest;
+  }
+
+  /** The newest data that fit a run. */
+  synchronized AgentData of(RunDefinition run, Consumer<String> say) {
+    Optional<String> fault = fault(run, newest);
+    isProven |= fault.isEmpty();
+    boolean fallsBack = fault.isPresent() && earlier != null && fault(run, earlier).isEmpty();
+    if (fallsBack) {
+      say.accept("Run " + run.id() + " uses your earlier data: " + fault.get());
+    }
+    Dataset data = fallsBack ? earlier : newest;
+    return new AgentData(data, Optional.empty(), Optional.empty(), fitted -> choose(run, data, fitted, say));
+  }
+
+  private static Optional<String> fault(RunDefinition run, Dataset data) {
+    try {
+      return Consent.scalingFault(run.fit(data), run.definition());
+    } catch (DataFormatException | IllegalArgumentException e) {
+      return Optional.of(e.getMessage());
+    }
+  }
+
+  private synchronized Dataset choose(RunDefinition run, Dataset data, Dataset fitted, Consumer<String> say) {
+    Lots lots = new Lots(home, data);
+    Dataset chosen = lots.choose(fitted);
+    tellWaiting("Run " + run.id(), chosen, fitted, say);
+    if (chosen.people() >= LEAST && Consent.scalingFault(chosen, run.definition()).isEmpty()) {
+      lots.remember(chosen); // otherwise the agent stays away
+    }
+    return chosen;
+  }
+}
