@@ -19,7 +19,7 @@ jobs:
         with: {distribution: temurin, java-version: 25}
       - run: ./mvnw --batch-mode --no-transfer-progress install -DskipTests
       - run: docker/partner-archive && tar -xzf target/coppice-partner-*.tar.gz -C target
-      - run: ./mvnw --batch-mode --no-transfer-progress verify -Pfaults -pl system-tests -Dtest=ThreeHospitalsTest
+      - run: ./mvnw --batch-mode --no-transfer-progress verify -Pfaults -pl system-tests -Dtest=TwelveMonthsTest
         env:
           COPPICE_PARTNER_COMMAND: ${{ github.workspace }}/target/coppice/coppice
       - run: gh release upload "$TAG" target/coppice-partner-*.tar.gz

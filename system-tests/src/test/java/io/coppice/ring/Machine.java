@@ -94,7 +94,12 @@ final class Machine implements AutoCloseable {
       input.flush();
     }
 
-    void await(String text) {
+    /** From now on the command has no terminal, like a service. */
+void detach() throws IOException {
+process.getOutputStream().close();
+}
+
+void await(String text) {
       Await.until(
           this + " prints '" + text + "'",
           () -> {
