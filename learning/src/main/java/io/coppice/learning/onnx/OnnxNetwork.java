@@ -257,6 +257,25 @@ public final class OnnxNetwork {
     return of(StoredGraph.resized(stored, dims, reshapes)).architecture();
   }
 
+  /**
+   * The same network with more outputs.
+   *
+   * @throws IllegalArgumentException if its last layer does not have a row for each class
+   */
+  public Architecture withClasses(int classes) {
+    LayerSpec.Parameterised last = stack.parameterised().getLast().layer();
+    checkArgument(last instanceof LayerSpec.Weighted && !binary, "its last layer cannot grow");
+    ParameterLayout.Builder wider = ParameterLayout.builder();
+    for (ParameterTensor tensor : stack.layout().tensors()) {
+      List<Integer> shape = new ArrayList<>(tensor.shape());
+      shape.set(0, tensor.layer().equals(last.name()) ? classes : shape.getFirst());
+      wider.add(tensor.layer(), tensor.role(), shape, tensor.prunable());
+    }
+    Architecture grown = resized(wider.build());
+    checkArgument(grown.classes() == classes, "its last layer cannot grow");
+    return grown;
+  }
+
   /** Warnings before training, each one or two sentences. */
   public List<String> warnings() {
     List<String> warnings = new ArrayList<>();

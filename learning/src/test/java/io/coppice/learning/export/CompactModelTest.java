@@ -18,6 +18,7 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.pruning.Growth;
 import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
 import java.io.IOException;
@@ -25,6 +26,7 @@ import java.nio.FloatBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -93,6 +95,7 @@ class CompactModelTest {
     assertThat(distance(logits(compact), expected)).isLessThan(1e-5);
     boolean canShrink = units.groups().stream().anyMatch(group -> !group.fixed());
     assertThat(compact.parameters().length < model.parameters().length).isEqualTo(canShrink);
+    assertGrowsAgain(model, canShrink);
 
     Path file = temporary.resolve("compact.onnx");
     OnnxFile.write(compact, "1", file);
@@ -103,6 +106,28 @@ class CompactModelTest {
     OnnxFile.write(compact, "1", file, Set.of(Variant.FLOAT16));
     assertThat(distance(results(file, stack), before)).isLessThan(0.02);
     assertThat(distance(logits(OnnxFile.read(file)), expected)).isLessThan(0.02);
+  }
+
+  private static void assertGrowsAgain(TrainedModel model, boolean wasCut) {
+    Architecture network = model.architecture();
+    float[] marked = Growth.marked(model.parameters(), model.mask());
+    float[] grown = Growth.withUnits(marked, network, 1);
+    assertThat(
+            Mask.ofNonZero(model.layout(), grown).kept()
+                > Mask.ofNonZero(model.layout(), marked).kept())
+        .isEqualTo(wasCut);
+    assertThat(logits(with(grown, network, model, model.mask()))).isEqualTo(logits(model));
+    if (network.onnx() != null && !OnnxNetwork.of(network.onnx()).isBinary()) {
+      Architecture wider = OnnxNetwork.of(network.onnx()).withClasses(network.classes() + 2);
+      float[] more = Growth.withClasses(marked, model.layout(), wider.layout());
+      float[] answers = logits(with(more, wider, model, Mask.full(wider.layout())));
+      assertThat(distance(answers, Arrays.copyOf(logits(model), wider.classes()))).isLessThan(1e-5);
+    }
+  }
+
+  private static TrainedModel with(
+      float[] parameters, Architecture network, TrainedModel model, Mask mask) {
+    return new TrainedModel("run", 1, 1, network, model.loss(), model.data(), mask, parameters);
   }
 
   /** Prunes all weights that make one unit of every group. Only its bias is left. */
