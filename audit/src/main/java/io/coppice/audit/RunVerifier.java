@@ -11,6 +11,7 @@ import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
+import io.coppice.run.model.RunModel;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.AggregateShard;
@@ -103,6 +104,7 @@ public final class RunVerifier {
    */
   public Verification verify() throws InterruptedException {
     Optional<Violation> violation = Optional.empty();
+    Optional<String> link = Optional.empty();
     Optional<Checkpoints.Checkpoint> start = Optional.empty();
     try {
       if (options.fromCheckpoint().isPresent()) {
@@ -116,6 +118,7 @@ public final class RunVerifier {
         pass.verify();
       }
       checkSeal();
+      link = Lineage.verify(source, run, options.threads());
     } catch (Violation found) {
       violation = Optional.of(found);
     } catch (UnreadableLogException damage) {
@@ -136,6 +139,7 @@ public final class RunVerifier {
         earlyEnd,
         head,
         signedPast,
+        link,
         pending,
         withoutVerdict,
         violation);
@@ -211,6 +215,12 @@ public final class RunVerifier {
       if (round == run.firstRound() && masks.published() == null) {
         begin();
       }
+    }
+
+    RunModel modelAfter(int round) throws InterruptedException {
+      verifyBefore(round + 1);
+      checkSeal();
+      return fold.model();
     }
 
     /** Digest of the next round's start model, as agents of private runs sign it. */
@@ -409,7 +419,8 @@ public final class RunVerifier {
       if (masks.published() == null && masks.hasNext()) {
         begin(); // the run was finished before its first round
       }
-      if (lastRound >= recomputedFrom || rounds == 0) { sums.checkEnd();
+      if (lastRound >= recomputedFrom || rounds == 0) {
+        sums.checkEnd();
         checkpoints.checkEnd();
       }
       masks.checkEnd();

@@ -26,6 +26,7 @@ import java.util.Optional;
  * @param head digest of the last verified entry of the chain, in hexadecimal; of a finished run,
  *     its seal; empty if there is none
  * @param signedPast how much of the run its agents have signed
+ * @param link how far the link to an earlier run was checked; empty if there is none
  * @param pending the record that the log does not hold yet; empty if none is missing
  * @param withoutVerdict submissions after the last closed round, which have no verdict
  * @param violation the first violation; empty if there is none
@@ -45,6 +46,7 @@ public record Verification(
     @JsonIgnore Optional<RunStopped> earlyEnd,
     String head,
     SignedPast signedPast,
+    @JsonIgnore Optional<String> link,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
     @JsonIgnore Optional<Violation> violation) {
@@ -65,6 +67,7 @@ public record Verification(
             json.putObject("earlyEnd")
                 .put("issuer", end.getIssuer())
                 .put("reason", end.getReason()));
+    link.ifPresent(checked -> json.put("link", checked));
     pending.ifPresent(missing -> json.put("pending", missing));
     violation.ifPresent(
         fault -> {

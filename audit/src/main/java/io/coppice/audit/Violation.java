@@ -8,6 +8,7 @@ import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Topic;
@@ -84,6 +85,11 @@ public final class Violation extends RuntimeException {
     return new Violation(topic, partition, null, null, "", format(what, arguments), null);
   }
 
+  /** A definition does not follow from the earlier run that it names. */
+  static Violation ofLink(int partition, EarlierRound from, String what) {
+    return new Violation(Topic.RUNS, partition, null, from, "model.from", what, null);
+  }
+
   static Violation of(UnreadableLogException damage) {
     return new Violation(
         damage.topic(),
@@ -127,6 +133,7 @@ public final class Violation extends RuntimeException {
               "The checkpoint before %s is not the model that was trained.",
               Figures.round(checkpoint.getRound()));
       case TrainingRun run -> "The definition of the run was changed after it was accepted.";
+      case EarlierRound from -> what;
       case LedgerEntry entry -> "The ledger and the other records contradict each other.";
       case null, default -> "A record is missing or damaged.";
     };

@@ -244,6 +244,7 @@ final class AuditVerifyCommand implements Callable<Integer> {
                 + " single update."
             : "Not proved: accuracy and losses. Agents and the pruning service report them.");
     printSigned(run, result);
+    result.link().ifPresent(out::println);
     result.pending().ifPresent(pending -> out.println("Not in the log yet: " + pending));
     if (result.withoutVerdict() > 0) {
       out.printf(

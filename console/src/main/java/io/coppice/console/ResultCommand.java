@@ -58,10 +58,11 @@ final class ResultCommand implements Callable<Integer> {
     try (OpenLog open = log.open()) {
       RunView view = finished(open);
       RunDefinition run = view.run();
-open.log().checkNotArchived(run);
-if (view.lastClosedRound() < 0) {
-throw UserError.failed("Run %s has no model: it was finished before a round closed.", run.id());
-}
+      open.log().checkNotArchived(run);
+      if (view.lastClosedRound() < 0) {
+        throw UserError.failed(
+            "Run %s has no model: it was finished before a round closed.", run.id());
+      }
       if (data != null && !run.isComputable()) {
         throw UserError.badInput(
             "Coppice has no layers for the network of run %s, so it cannot test it on --data.",
@@ -153,6 +154,8 @@ throw UserError.failed("Run %s has no model: it was finished before a round clos
       }
       new BundleWriter(evidence, "the log", CoppiceVersion.read())
           .write(run, directory.resolve("proof"), line::show);
+      line.wipe();
+      result.link().ifPresent(spec.commandLine().getOut()::println);
       return result.head();
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, e.getMessage());

@@ -4,6 +4,7 @@ import io.coppice.console.LogOption.OpenLog;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -56,8 +57,12 @@ final class RunShowCommand implements Callable<Integer> {
       print(definition.getPrivacy().getPartners(), definition.getTrustedKeys(), out);
     }
     if (definition.getModel() != null) {
+      EarlierRound from = definition.getModel().getFrom();
       out.printf(
-          "%nThe network and its first weights are somebody's own. The digest covers them, too.%n");
+          "%nThe network and its first weights are %s. The digest covers them, too.%n",
+          from == null
+              ? "somebody's own"
+              : "said to follow from round " + from.getRound() + " of run " + from.getRun());
     }
     String digest = Consent.digest(definition);
     out.printf(

@@ -14,6 +14,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.service.ClusterOptions;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.function.IntFunction;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -80,27 +82,32 @@ final class RunStartCommand implements Callable<Integer> {
   public Integer call() throws Exception {
     RunDraft draft = RunOptions.draft(spec).orElse("privacy", "true");
     Optional<Coalition> coalition = Coalition.find(directory);
-    if (coalition.isPresent()) {
-      draft = CoalitionDefaults.of(draft, coalition.get(), notes::add);
-    }
-    if (from != null) {
-      draft = Continuation.of(draft, cluster.open(), from);
-    }
     if (runId != null) {
       draft.option("--run", "run", runId);
     }
-    draft = data == null ? DataDefaults.ofModel(draft) : suit(draft);
+    PrintWriter out = spec.commandLine().getOut();
+    NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
+    if (next != null) {
+      draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
+    }
+    if (coalition.isPresent()) {
+      draft = CoalitionDefaults.of(draft, coalition.get(), notes::add);
+    }
+    if (next == null) {
+      draft = data == null ? DataDefaults.ofModel(draft) : suit(draft);
+    }
     TrainingRun run =
         draft
             .complete()
-            .setRunId(draft.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID)))
+            .setRunId(
+                draft.runId().orElse(next == null ? LocalDateTime.now().format(NEW_ID) : next.id()))
             .setCreatedAt(Instant.now())
             .build();
     if (ifAbsent && draft.runId().isEmpty()) {
       throw UserError.badInput(
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
     }
-    PrintWriter out = spec.commandLine().getOut();
+    var weights = next == null ? draft.weights(run) : next.addWeights(run);
     notes.forEach(out::println);
     DataDefaults.explain(choices, out);
     if (dryRun) {
@@ -111,7 +118,7 @@ final class RunStartCommand implements Callable<Integer> {
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
     Log log = Log.of(cluster.config());
     try (StopSignal stop = new StopSignal()) {
-      RunDefinition defined = define(log, draft, run, out);
+      RunDefinition defined = define(log, weights, run, out);
       if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
         out.printf(
             "The run is finished. To get its model:%n  coppice model export %s --out"
@@ -165,7 +172,8 @@ final class RunStartCommand implements Callable<Integer> {
     }
   }
 
-  private RunDefinition define(Log log, RunDraft draft, TrainingRun run, PrintWriter out)
+  private RunDefinition define(
+      Log log, IntFunction<List<CheckpointShard>> weights, TrainingRun run, PrintWriter out)
       throws InterruptedException {
     Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
     if (existing.isPresent()) {
@@ -174,7 +182,7 @@ final class RunStartCommand implements Callable<Integer> {
       out.flush();
       return existing.get();
     }
-    RunDefinition defined = log.define(run, draft.weights(run));
+    RunDefinition defined = log.define(run, weights);
     out.printf("Run %s is defined.%n", defined.id());
     describe(run, out);
     out.printf(

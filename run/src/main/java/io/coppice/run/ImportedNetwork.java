@@ -34,7 +34,7 @@ public final class ImportedNetwork {
     private final transient OnnxNetwork network;
 
     FromFile(ModelDefinition model, OnnxNetwork network) {
-      super(model.getTensors(), model.getOnnx());
+      super(model.getTensors(), model.getOnnx(), null, false);
       this.network = network;
     }
   }
@@ -75,7 +75,7 @@ public final class ImportedNetwork {
               digest(tensor, parameters),
               tensor.prunable() ? tensor.size() - mask.kept(layer++) : 0));
     }
-    return new ModelDefinition(tensors, onnx);
+    return new ModelDefinition(tensors, onnx, null, false);
   }
 
   /**
@@ -103,7 +103,12 @@ public final class ImportedNetwork {
    * and evaluate it. Sums, masks and audit only need its layout.
    */
   public static boolean isComputable(TrainingRun run) {
-    return run.getModel() == null || run.getModel().getOnnx() != null;
+    return isBuiltIn(run) || run.getModel().getOnnx() != null;
+  }
+
+  /** Whether a run has one of Coppice's own networks, with whatever weights. */
+  public static boolean isBuiltIn(TrainingRun run) {
+    return run.getModel() == null || run.getModel().getBuiltIn();
   }
 
   private static ByteBuffer digest(ParameterTensor tensor, float[] parameters) {

@@ -69,7 +69,7 @@ public record RunDefinition(
    *     other layers than the cost model
    */
   public static RunDefinition of(TrainingRun run, long since) {
-    boolean imported = run.getModel() != null;
+    boolean imported = !ImportedNetwork.isBuiltIn(run);
     Architecture architecture = imported ? null : architecture(run);
     ParameterLayout layout =
         imported ? ImportedNetwork.layout(run.getModel()) : architecture.layout();
@@ -79,6 +79,9 @@ public record RunDefinition(
             + " record.",
         layout.size(),
         MAX_PARAMETERS);
+    checkArgument(
+        imported || run.getModel() == null || layout.equals(ImportedNetwork.layout(run.getModel())),
+        "The network differs from that of the earlier run; start without --from.");
     int costs = run.getCost().getComputationSecondsPerWeight().size();
     checkArgument(
         costs == layout.prunable().size(),
@@ -107,7 +110,7 @@ public record RunDefinition(
    * @throws IllegalArgumentException if it is unknown, or does not fit its input
    */
   public static Architecture architecture(TrainingRun run) {
-    if (run.getModel() != null) {
+    if (!ImportedNetwork.isBuiltIn(run)) {
       return ImportedNetwork.architecture(run);
     }
     List<Integer> input = run.getArchitecture().getInputShape();

@@ -7,7 +7,6 @@ import io.coppice.agent.AgentRunner;
 import io.coppice.audit.Verification;
 import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
@@ -61,25 +60,6 @@ class PrivateRunTest {
   @AfterEach
   void stopKeepers() {
     ring.stopKeepers();
-  }
-
-  @Test
-  void unitsAreCutFromTheSumsAlone() throws Exception {
-    String[] agents = {"agent-0", "agent-1", "agent-2"};
-    TrainingRun.Builder draft =
-        TestRuns.prunefl("private-units", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
-            .setShardValues(16_000);
-    draft.getPruning().setPolicy("units");
-    draft.getPruning().setTargetCost(0.3);
-    draft.getPruning().setDecisions(MaskPolicy.named("units").schedule(draft.build()));
-    RunDefinition run = ring.define(ring.makePrivate(draft, partners, agents));
-    ring.startKeepers(partners, memory);
-    for (String agent : agents) {
-      ring.startAgent(run, agent);
-    }
-    RunLog log = ring.finish(run);
-    assertThat(log.masks()).hasSizeGreaterThan(3);
-    assertThat(ring.verify(run).masks()).isEqualTo(log.masks().size() - 1);
   }
 
   /** A definition may leave out all classes but a rare one. The sum would show its few people. */

@@ -3,6 +3,7 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.audit.Lineage;
 import io.coppice.learning.data.Split;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners;
@@ -139,6 +140,9 @@ class RelayedRunTest {
     assertThat(log.aggregates()).anyMatch(aggregate -> aggregate.getValues().getFloat(0) != 0);
     assertThat(log.rejectionsOf("agent-0")).isEmpty();
     assertThat(proxy.tunnels()).isGreaterThan(3);
+
+    RunDefinition next = SeriesTest.started(ring, "--from last");
+    assertThat(Lineage.fault(join("newcomer", PASSWORD), next)).isEmpty();
   }
 
   /** A measurement for docs/performance.md. Other programs disturb it, so it proves nothing. */

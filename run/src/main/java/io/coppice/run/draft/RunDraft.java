@@ -76,6 +76,7 @@ public final class RunDraft {
 
   private final Map<String, Given> given = new LinkedHashMap<>();
   private final Map<String, String> defaults = new LinkedHashMap<>();
+  private final Map<String, Object> inherited = new LinkedHashMap<>();
   private final List<String> problems = new ArrayList<>();
 
   /** What the data suggests. */
@@ -86,6 +87,7 @@ public final class RunDraft {
   private RunDraft(RunDraft other) {
     given.putAll(other.given);
     defaults.putAll(other.defaults);
+    inherited.putAll(other.inherited);
     problems.addAll(other.problems);
     proposed = other.proposed;
   }
@@ -163,6 +165,13 @@ public final class RunDraft {
   public RunDraft orElse(String key, String text) {
     RunDraft draft = new RunDraft(this);
     draft.defaults.put(key, text);
+    return draft;
+  }
+
+  /** A copy with a default that is read already. Those of {@link #orElse} count more. */
+  RunDraft orValue(String key, Object value) {
+    RunDraft draft = new RunDraft(this);
+    draft.inherited.put(key, value);
     return draft;
   }
 
@@ -319,6 +328,13 @@ public final class RunDraft {
       Given value = given.get(setting.key());
       if ((value == null && !found.isEmpty()) || !read.containsAll(setting.kind().needs())) {
         continue; // it may depend on what is wrong
+      }
+      if (value == null
+          && !defaults.containsKey(setting.key())
+          && inherited.containsKey(setting.key())) {
+        setting.set(run, inherited.get(setting.key()));
+        read.add(setting.key());
+        continue;
       }
       String text =
           value != null

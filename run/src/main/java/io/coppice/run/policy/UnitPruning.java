@@ -4,6 +4,7 @@ import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.UnitDecision;
@@ -26,6 +27,8 @@ import java.util.Optional;
  */
 public final class UnitPruning implements MaskPolicy {
 
+  public static final String NAME = "units";
+
   private static final int DECISIONS = 6;
 
   /** Shortest run in which each decision gets a round of its own. */
@@ -45,7 +48,7 @@ public final class UnitPruning implements MaskPolicy {
 
   @Override
   public String name() {
-    return "units";
+    return NAME;
   }
 
   @Override
@@ -108,6 +111,21 @@ public final class UnitPruning implements MaskPolicy {
     return new Cut(run);
   }
 
+  /** The cost of a network with all its units. */
+  public static double cost(Architecture network) {
+    Units units = Units.of(network.stack());
+    BitSet all = new BitSet();
+    all.set(0, units.count());
+    return UnitDecision.cost(units, all, costs(network.stack(), units));
+  }
+
+  private static double[] costs(LayerStack stack, Units units) {
+    return stack.parameterised().stream()
+        .filter(placed -> units.hasWeights(placed.layer().name()))
+        .mapToDouble(Cut::cost)
+        .toArray();
+  }
+
   private static final class Cut implements Decider {
     private final RunDefinition run;
     private final Units units;
@@ -122,15 +140,9 @@ public final class UnitPruning implements MaskPolicy {
       this.run = run;
       this.units = Units.of(stack);
       this.masks = new UnitMasks(units, run.layout());
-      this.costs =
-          stack.parameterised().stream()
-              .filter(placed -> units.hasWeights(placed.layer().name()))
-              .mapToDouble(Cut::cost)
-              .toArray();
+      this.costs = costs(stack, units);
       this.steps = units.groups().stream().mapToInt(Cut::step).toArray();
-      BitSet all = new BitSet();
-      all.set(0, units.count());
-      this.fullCost = UnitDecision.cost(units, all, costs);
+      this.fullCost = UnitPruning.cost(run.architecture());
     }
 
     /** Of a weight. Masks cannot change the cost of other layers. */

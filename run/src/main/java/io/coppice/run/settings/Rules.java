@@ -362,7 +362,7 @@ public final class Rules {
         hasTarget ? deviation != null && deviation > 0 : deviation == null,
         "data.target.deviation",
         "data.target needs a mean, and a deviation above 0.");
-    if (hasTarget && run.getModel() != null) {
+    if (hasTarget && !ImportedNetwork.isBuiltIn(run)) {
       expect(
           false,
           "model.file",

@@ -61,6 +61,11 @@ public final class Verdict {
     return evaluated.getRound();
   }
 
+  /** Accuracy, or R² of predicted numbers. */
+  public double accuracy() {
+    return EvaluationRecords.accuracy(evaluated);
+  }
+
   public double loss() {
     return evaluated.getLoss();
   }

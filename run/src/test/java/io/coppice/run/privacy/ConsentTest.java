@@ -95,7 +95,8 @@ class ConsentTest {
   /** Crafted weights could let each neuron answer to a single sample. */
   @Test
   void weightsOfSomebodyNeedConsent() {
-    TrainingRun run = privateRun(r -> r.setModel(new ModelDefinition(List.of(), null)));
+    TrainingRun run =
+        privateRun(r -> r.setModel(new ModelDefinition(List.of(), null, null, false)));
     String digest = Consent.digest(run);
     assertThat(Consent.ANY.refusal(run))
         .get()

@@ -1,0 +1,222 @@
+package io.coppice.run.draft;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.Setting;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.TrainingRun;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/**
+ * Finds the run to continue from, and takes over its settings. The <em>series</em> of a run is that
+ * run and all that continue from it, directly or not. Lists of runs have the oldest first.
+ */
+public final class Continuation {
+
+  private static final String LAST = "last";
+  private static final String POLICY = "pruning.policy";
+  private static final String COST = "pruning.target-cost";
+  private static final String PRIVACY = "privacy";
+  private static final String MEMBERS =
+      "agents\\.(expected|quorum|trusted-keys)|privacy\\.(partners|keepers|quorum)";
+
+  /** Settings that are not taken over if the user changes another one. */
+  private static final Map<String, String> DEPENDS =
+      Map.of(
+          "encoding\\..*|evaluation.mode|agents.participants|training.weights|cost", PRIVACY,
+          "agents.quorum|agents.participants", "agents.expected",
+          "privacy.keepers", "privacy.partners",
+          "training.server-learning-rate", "training.server-optimiser",
+          "cost", "training.local-steps");
+
+  private Continuation() {}
+
+  /** The round that a run continues from, if any. */
+  public static Optional<EarlierRound> from(RunDefinition run) {
+    return Optional.ofNullable(run.definition().getModel()).map(ModelDefinition::getFrom);
+  }
+
+  /** The runs from which any series would continue, or an unfinished run does. */
+  public static Set<String> needed(List<RunView> all) {
+    Set<String> needed = new TreeSet<>();
+    for (RunView view : all) {
+      newest(series(view, all)).ifPresent(last -> needed.add(last.run().id()));
+      if (view.finished().isEmpty()) {
+        from(view.run()).ifPresent(from -> needed.add(from.getRun()));
+      }
+    }
+    return needed;
+  }
+
+  private static List<RunView> series(RunView first, List<RunView> all) {
+    Map<String, RunView> series = new LinkedHashMap<>(Map.of(first.run().id(), first));
+    for (RunView view : all) {
+      if (from(view.run()).filter(from -> series.containsKey(from.getRun())).isPresent()) {
+        series.put(view.run().id(), view);
+      }
+    }
+    return List.copyOf(series.values());
+  }
+
+  private static Optional<RunView> newest(List<RunView> runs) {
+    return runs.reversed().stream()
+        .filter(view -> view.finished().isPresent() && view.lastClosedRound() >= 0)
+        .findFirst();
+  }
+
+  /**
+   * The run that {@code --from} means.
+   *
+   * @param name an id, {@code last}, or {@code last:} and an id
+   * @param taken what an earlier call of the same command has chosen
+   * @throws UserError if there is none, or its series has an unfinished run
+   */
+  public static RunView find(String name, List<RunView> all, Optional<String> taken) {
+    if (!name.equals(LAST) && !name.startsWith(LAST + ":")) {
+      return named(name, all);
+    }
+    List<RunView> among =
+        name.equals(LAST) ? all : series(named(name.substring(LAST.length() + 1), all), all);
+    return among.stream()
+        .filter(view -> taken.equals(Optional.of(view.run().id())))
+        .findFirst()
+        .orElseGet(() -> last(among));
+  }
+
+  private static RunView last(List<RunView> among) {
+    Optional<RunView> last = newest(among);
+    among.stream()
+        .map(first -> series(first, among))
+        .filter(series -> last.isEmpty() || series.contains(last.get()))
+        .flatMap(List::stream)
+        .filter(view -> view.finished().isEmpty())
+        .findFirst()
+        .ifPresent(
+            open -> {
+              throw UserError.failed(
+                  "Run %1$s is not finished: wait for it, or end it with 'coppice run finish %1$s'.",
+                  open.run().id());
+            });
+    return last.orElseThrow(
+        () -> UserError.failed("There is no model to continue from: start without --from."));
+  }
+
+  private static RunView named(String id, List<RunView> all) {
+    return all.stream()
+        .filter(view -> view.run().id().equals(id))
+        .findFirst()
+        .orElseThrow(
+            () -> UserError.badInput("The log has no run %s; 'coppice run list' shows all.", id));
+  }
+
+  /**
+   * A copy of a draft with the settings of an earlier run as defaults.
+   *
+   * @param inCoalition whether a coalition names the partners of private runs
+   */
+  public static RunDraft settings(RunDraft draft, RunDefinition earlier, boolean inCoalition) {
+    TrainingRun run = earlier.definition();
+    RunDraft next = draft.orElse(PRIVACY, String.valueOf(earlier.isPrivate()));
+    String policy = draft.text(POLICY).orElseGet(() -> policy(draft, run));
+    List<String> dropped = new ArrayList<>(List.of("model.(file|classes)|pruning.initial.*"));
+    if (inCoalition && next.isPrivate()) {
+      dropped.add(MEMBERS);
+    }
+    if (!policy.equals(run.getPruning().getPolicy()) || hasDensity(draft)) {
+      dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
+    }
+    DEPENDS.forEach(
+        (keys, other) -> {
+          String before = Settings.find(other).orElseThrow().text(run).orElse("false");
+          if (!draft.text(other).orElse(before).equals(before)) {
+            dropped.add(keys);
+          }
+        });
+    for (Setting setting : Settings.ALL) {
+      // Defaults are derived again: the decay of 150 rounds does not suit 20.
+      String usual = String.valueOf(setting.fallback().apply(run)).replaceFirst("\\.0$", "");
+      boolean isChosen =
+          setting.key().startsWith("model.") || !setting.text(run).orElse(usual).equals(usual);
+      if (isChosen && dropped.stream().noneMatch(setting.key()::matches)) {
+        next = next.orValue(setting.key(), setting.value(run).orElseThrow());
+      }
+    }
+    // With the same seed, every run would draw the same batches and new units.
+    return next.orElse("seed", String.valueOf(run.getSeed() + 1))
+        .orElse(POLICY, policy)
+        .orElse("pruning.initial", "false");
+  }
+
+  /** Other policies than units would prune further in every run, so their masks stay fixed. */
+  private static String policy(RunDraft draft, TrainingRun earlier) {
+    if (hasDensity(draft)) {
+      return "prunefl";
+    }
+    return draft.text(COST).isPresent() || earlier.getPruning().getPolicy().equals(UnitPruning.NAME)
+        ? UnitPruning.NAME
+        : RunDefinition.CONVENTIONAL;
+  }
+
+  private static boolean hasDensity(RunDraft draft) {
+    return draft.text("pruning.density").or(() -> draft.text("pruning.max-density")).isPresent();
+  }
+
+  /**
+   * A copy of a draft with the network of an earlier run. Its weights are still 0.
+   *
+   * @param found classes in the newest data; unknown ones are added, unless the user names all
+   * @throws IllegalArgumentException if the network cannot have these classes
+   */
+  public static RunDraft network(
+      RunDraft draft, RunDefinition earlier, EarlierRound from, List<String> found) {
+    DataSpec old = earlier.dataSpec();
+    List<String> classes = draft.data("classes").classes();
+    if (classes.isEmpty()) {
+      classes = Stream.concat(old.classes().stream(), found.stream()).distinct().toList();
+    }
+    ContinuedModel.checkClasses(earlier, classes);
+    List<Double> shares = new ArrayList<>(old.shares());
+    while (!shares.isEmpty() && shares.size() < classes.size()) {
+      shares.add(Collections.min(shares));
+    }
+    DataSpec spec = old.with(classes, shares);
+    int outputs = spec.outputs();
+    RunDraft next =
+        draft
+            .preparing(
+                spec.areNumbered() && !earlier.isComputable() ? spec.with(List.of(), shares) : spec)
+            .orValue("model.classes", outputs)
+            .orValue(
+                "model.file",
+                ContinuedModel.toLog(earlier, from, outputs, layout -> new float[layout.size()]));
+    if (outputs > old.outputs()
+        && earlier.definition().getPruning().getPolicy().equals(UnitPruning.NAME)
+        && draft
+            .text(POLICY)
+            .orElseGet(() -> policy(draft, earlier.definition()))
+            .equals(UnitPruning.NAME)) {
+      // The target is a share of the full network, which has grown.
+      double cost =
+          earlier.definition().getPruning().getTargetCost()
+              * UnitPruning.cost(earlier.architecture());
+      return next.orValue(
+          COST, cost / UnitPruning.cost(ContinuedModel.network(earlier, outputs).orElseThrow()));
+    }
+    return next;
+  }
+}

@@ -1,0 +1,121 @@
+package io.coppice.run.model;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.learning.model.ParameterLayout;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.pruning.Growth;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.LogData;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.Setting;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.TrainingRun;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+
+/** The network and the initial weights of a run that continues from an earlier one. */
+/*
+ *  All runs of a series have the network of the first one, and cut units stay in it under the mask.
+ *  So nothing is converted, and a cost means the same in every run. Only new classes change it.
+ */
+public final class ContinuedModel {
+
+  /** All other settings of model and data must stay: the weights were trained for them. */
+  private static final Set<String> FREE =
+      Set.of(
+          "model.file",
+          "model.classes",
+          "data.classes",
+          "data.shares",
+          "data.ignored",
+          "data.left-out");
+
+  private ContinuedModel() {}
+
+  /**
+   * The network for a definition.
+   *
+   * @param parameters gives the initial weights for the network's layout
+   * @throws IllegalArgumentException if the network cannot have so many classes
+   */
+  public static ModelDefinition toLog(
+      RunDefinition earlier,
+      EarlierRound from,
+      int classes,
+      Function<ParameterLayout, float[]> parameters) {
+    Optional<Architecture> network = network(earlier, classes);
+    ParameterLayout layout = network.map(Architecture::layout).orElse(earlier.layout());
+    return new ModelDefinition(
+        ImportedNetwork.toLog(layout, parameters.apply(layout)).getTensors(),
+        network.map(Architecture::onnx).orElse(null),
+        from,
+        ImportedNetwork.isBuiltIn(earlier.definition()));
+  }
+
+  /** Empty if Coppice has no layers for it. */
+  public static Optional<Architecture> network(RunDefinition earlier, int classes) {
+    if (classes <= earlier.definition().getArchitecture().getClasses()) {
+      return Optional.of(earlier)
+          .filter(RunDefinition::isComputable)
+          .map(RunDefinition::architecture);
+    }
+    checkArgument(earlier.isComputable(), "Coppice cannot add classes to a network without layers");
+    Architecture old = earlier.architecture();
+    return Optional.of(
+        old.onnx() == null
+            ? new Architecture(old.network(), old.channels(), old.height(), old.width(), classes)
+            : OnnxNetwork.of(old.onnx()).withClasses(classes));
+  }
+
+  /**
+   * The initial weights of a run, in layout order.
+   *
+   * @param trained the model of the earlier run
+   * @throws IllegalArgumentException if the run has changed what the model was trained for
+   */
+  public static float[] parameters(RunDefinition earlier, RunModel trained, TrainingRun run) {
+    TrainingRun before = explicit(earlier.definition());
+    TrainingRun after = explicit(run);
+    for (Setting setting : Settings.ALL) {
+      boolean isFixed = setting.key().matches("(model|data)\\..*") && !FREE.contains(setting.key());
+      checkArgument(
+          !isFixed || setting.value(before).equals(setting.value(after)),
+          "%s differs",
+          setting.key());
+    }
+    checkClasses(earlier, after.getData().getClasses());
+
+    float[] parameters = Growth.marked(trained.parameters(), trained.mask());
+    Optional<Architecture> network = network(earlier, run.getArchitecture().getClasses());
+    if (network.isEmpty()) {
+      return parameters;
+    }
+    parameters = Growth.withClasses(parameters, earlier.layout(), network.get().layout());
+    return run.getPruning().getPolicy().equals(UnitPruning.NAME)
+        ? Growth.withUnits(parameters, network.get(), run.getSeed())
+        : parameters;
+  }
+
+  /** Throws an IllegalArgumentException unless every output keeps its class. */
+  public static void checkClasses(RunDefinition earlier, List<String> classes) {
+    List<String> known = earlier.dataSpec().classes();
+    checkArgument(
+        Collections.indexOfSubList(classes, known) == 0,
+        "data.classes does not begin with %s",
+        Figures.list(known, 10));
+  }
+
+  /** Definitions may leave out numbered classes and the usual scaling. */
+  private static TrainingRun explicit(TrainingRun run) {
+    return TrainingRun.newBuilder(run).setData(LogData.write(LogData.read(run))).build();
+  }
+}

@@ -1,0 +1,161 @@
+package io.coppice.run.draft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.learning.pruning.Units;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.model.RunModel;
+import io.coppice.run.policy.InitialMask;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.Rules;
+import io.coppice.run.user.Digests;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What a run takes over from an earlier one, also for the twelfth time. */
+class ContinuationTest {
+
+  private static final EarlierRound FROM = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
+
+  private RunDefinition run;
+  private float[] parameters;
+  private Mask mask;
+
+  private static RunDraft draft(String settings) {
+    RunDraft draft = new RunDraft();
+    Stream.of(settings.split(" ")).filter(setting -> !setting.isEmpty()).forEach(draft::set);
+    return draft;
+  }
+
+  private TrainingRun first(String settings) {
+    run = RunDefinition.of(draft(settings).complete().build(), 0);
+    parameters = new float[run.layout().size()];
+    mask = Mask.full(run.layout());
+    return run.definition();
+  }
+
+  private TrainingRun next(String settings, String... classes) {
+    RunDraft draft = Continuation.settings(draft(settings), run, false);
+    TrainingRun next = Continuation.network(draft, run, FROM, List.of(classes)).complete().build();
+    parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
+    next.setModel(
+        ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
+    assertThat(Rules.fault(next)).isEmpty();
+    run = RunDefinition.of(next, 0);
+    mask = InitialMask.of(run, parameters, null);
+    return next;
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured pruning.policy=units pruning.target-cost=0.4",
+        "model.network=logistic data.target.mean=3 data.target.deviation=2 pruning.policy=none",
+        "model.file=src/test/resources/gru.npz model.network=mlp pruning.policy=none",
+        "model.file=../learning/src/test/resources/onnx/nhwc_input.onnx pruning.policy=none"
+      })
+  void twelfthRunIsDefinedLikeTheFirst(String settings) {
+    TrainingRun first = first(settings);
+    ModelDefinition second = next("").getModel();
+    IntStream.range(2, 12).forEach(_ -> next(""));
+
+    assertThat(run.definition().getModel()).isEqualTo(second);
+    assertThat(run.isComputable()).isEqualTo(ImportedNetwork.isComputable(first));
+    assertThat(mask.density()).as("active weights stay active, although they are 0").isOne();
+    assertThat(run.definition().getSeed()).isEqualTo(11);
+    assertThat(
+            SettingsText.difference(
+                first,
+                TrainingRun.newBuilder(run.definition())
+                    .setSeed(0)
+                    .setModel(first.getModel())
+                    .build()))
+        .isEmpty();
+  }
+
+  @Test
+  void defaultsFollowWhatTheUserChanges() {
+    first("training.batch=30 training.server-learning-rate=0.01 pruning.density=0.3");
+    String changes = "rounds=20 training.server-optimiser=plain";
+    Mask pruned = firstUnitsOnly();
+    mask = pruned;
+
+    assertThat(next(changes).getTraining())
+        .isEqualTo(draft(changes + " training.batch=30").complete().build().getTraining());
+    assertThat(run.definition().getPruning().getPolicy()).isEqualTo("none");
+    assertThat(mask).isEqualTo(pruned);
+  }
+
+  @Test
+  void coalitionNamesThePartners() {
+    first("pruning.policy=none");
+    TrainingRun earlier =
+        new Partners("a", "b", "c")
+            .makePrivate(TrainingRun.newBuilder(run.definition()), new TreeMap<>())
+            .build();
+
+    assertThatThrownBy(
+            Continuation.settings(draft(""), RunDefinition.of(earlier, 0), true)::complete)
+        .hasMessageContainingAll("needs privacy.partners", "needs agents.trusted-keys");
+  }
+
+  private Mask firstUnitsOnly() {
+    Units units = Units.of(run.architecture().stack());
+    BitSet active = new BitSet();
+    units
+        .groups()
+        .forEach(
+            group ->
+                Arrays.stream(group.units()).limit(group.fixed() ? 100 : 1).forEach(active::set));
+    return new UnitMasks(units, run.layout()).mask(active);
+  }
+
+  private double targetCost() {
+    return run.definition().getPruning().getTargetCost() * UnitPruning.cost(run.architecture());
+  }
+
+  /**
+   * Partners compute these weights, too. If the digest changes, older versions refuse to continue.
+   */
+  @Test
+  void growsTheSameOnEveryMachineAndKeepsItsCost() {
+    first("pruning.policy=units data.classes=[b,c]");
+    mask = firstUnitsOnly();
+    double cost = targetCost();
+
+    TrainingRun next = next("", "a", "b");
+
+    assertThat(next.getData().getClasses()).containsExactly("b", "c", "a");
+    assertThat(mask.keptPerLayer())
+        .containsExactly(3 * 25, 8 * 3 * 25, 37 * 8 * 25, 27 * 37, 3 * 27);
+    assertThat(targetCost()).isBetween(cost - 0.01, cost + 0.01);
+    assertThat(Digests.hex(ContentDigest.of(next.getModel()))).startsWith("GOLDEN");
+  }
+
+  @Test
+  void refusesWhatTheWeightsWereNotTrainedFor() {
+    first("data.classes=[a,b,c]");
+    assertThatThrownBy(() -> next("data.classes=[b,a,c]")).hasMessageContaining("does not begin");
+    assertThatThrownBy(() -> next("data.label=other")).hasMessage("data.label differs");
+    assertThatThrownBy(() -> next("data.classes=[a,b]")).hasMessageContaining("does not begin");
+    assertThatThrownBy(() -> next("model.network=mlp")).hasMessageContaining("network differs");
+  }
+}
