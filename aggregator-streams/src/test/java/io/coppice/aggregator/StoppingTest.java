@@ -206,9 +206,11 @@ class StoppingTest {
 
   @Test
   void runWithoutAClosedRoundFinishesWithoutAModel() {
-driver.start(AggregatorDriver.run(RUN));
-finish();
-assertThat(driver.events(RunFinished.class)).extracting(RunFinished::getRounds).containsExactly(0);
+    driver.start(AggregatorDriver.run(RUN));
+    finish();
+    assertThat(driver.events(RunFinished.class))
+        .extracting(RunFinished::getRounds)
+        .containsExactly(0);
   }
 
   // While the run waits for a mask

@@ -44,10 +44,10 @@ final class MaskVerifier implements AutoCloseable {
   }
 
   boolean hasNext() {
-return masks.peek().isPresent();
-}
+    return masks.peek().isPresent();
+  }
 
-/** The mask that was read last. */
+  /** The mask that was read last. */
   MaskPublished published() {
     return published;
   }

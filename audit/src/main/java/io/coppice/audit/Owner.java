@@ -1,17 +1,17 @@
 package io.coppice.audit;
 
-import java.util.HashMap;
-import java.util.Map;
-import io.coppice.schemas.Partner;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Consent;
-import java.util.Set;
-import io.coppice.run.privacy.Agreements;
-import java.util.Optional;
-import io.coppice.schemas.AbsenceReason;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
+import io.coppice.run.privacy.Consent;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 
 /** Decides for the owner of an agent or keeper which runs they join. Both may share it. */
 public final class Owner {
@@ -49,34 +49,46 @@ public final class Owner {
     return objection(run, partners, agreements.toSum(partners));
   }
 
-  private static Optional<Objection> objection(RunDefinition run, Set<Partner> partners, Optional<Boolean> answer) {
+  private static Optional<Objection> objection(
+      RunDefinition run, Set<Partner> partners, Optional<Boolean> answer) {
     if (answer.orElse(false)) {
       return Optional.empty();
     }
-    return Optional.of(new Objection(answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED,
-        "Run %s waits: you have not agreed to exactly these partners and their keys: %s.".formatted(run.id(), Agreements.names(partners))));
+    return Optional.of(
+        new Objection(
+            answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED,
+            "Run %s waits: you have not agreed to exactly these partners and their keys: %s."
+                .formatted(run.id(), Agreements.names(partners))));
   }
 
   /** What speaks against the settings and initial weights of a private run. */
   public Optional<Objection> toDefinition(Log log, RunDefinition run) throws InterruptedException {
     TrainingRun definition = run.definition();
-    boolean isComputed = consent.definition().isEmpty() && definition.getModel() != null && definition.getModel().getFrom() != null;
-    Optional<String> fault = isComputed
-        ? lineageFault(log, run).or(() -> Consent.TRIAL.withSamples(consent.samples()).refusal(definition))
-        : consent.refusal(definition);
+    boolean isComputed =
+        consent.definition().isEmpty()
+            && definition.getModel() != null
+            && definition.getModel().getFrom() != null;
+    Optional<String> fault =
+        isComputed
+            ? lineageFault(log, run)
+                .or(() -> Consent.TRIAL.withSamples(consent.samples()).refusal(definition))
+            : consent.refusal(definition);
     return fault.map(sentence -> new Objection(AbsenceReason.CONSENT, sentence));
   }
 
   /** Invented partners could have trained any weights. */
-  private synchronized Optional<String> lineageFault(Log log, RunDefinition run) throws InterruptedException {
+  private synchronized Optional<String> lineageFault(Log log, RunDefinition run)
+      throws InterruptedException {
     String id = run.definition().getModel().getFrom().getRun();
-RunDefinition earlier = log.find(Optional.of(id)).orElse(null);
-if (earlier == null) {
-return Optional.of("Run %s continues run %s, which the log lacks.".formatted(run.id(), id));
-}
-List<Partner> strangers = earlier.partners().stream().filter(one -> !knows(one)).toList();
+    RunDefinition earlier = log.find(Optional.of(id)).orElse(null);
+    if (earlier == null) {
+      return Optional.of("Run %s continues run %s, which the log lacks.".formatted(run.id(), id));
+    }
+    List<Partner> strangers = earlier.partners().stream().filter(one -> !knows(one)).toList();
     if (!strangers.isEmpty()) {
-      return Optional.of("Run %s continues run %s, which had partners that you do not know: %s.".formatted(run.id(), id, Agreements.names(strangers)));
+      return Optional.of(
+          "Run %s continues run %s, which had partners that you do not know: %s."
+              .formatted(run.id(), id, Agreements.names(strangers)));
     }
     if (!lineages.containsKey(run.id())) {
       lineages.put(run.id(), Lineage.fault(log, run, earlier));

@@ -52,17 +52,18 @@ final class EvidenceOption {
      * @throws UserError if there is none
      */
     RunDefinition run(String runId) {
-      RunDefinition run = read(() -> source.find(Optional.ofNullable(runId)))
-          .orElseThrow(
-              () ->
-                  UserError.badInput(
-                      runId == null
-                          ? "There is no run in " + place + "."
-                          : "There is no run " + runId + " in " + place + "."));
-if (owned instanceof OpenLog open) {
-open.log().checkNotArchived(run);
-}
-return run;
+      RunDefinition run =
+          read(() -> source.find(Optional.ofNullable(runId)))
+              .orElseThrow(
+                  () ->
+                      UserError.badInput(
+                          runId == null
+                              ? "There is no run in " + place + "."
+                              : "There is no run " + runId + " in " + place + "."));
+      if (owned instanceof OpenLog open) {
+        open.log().checkNotArchived(run);
+      }
+      return run;
     }
 
     /** All runs, oldest first. */

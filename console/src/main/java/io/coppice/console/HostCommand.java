@@ -84,8 +84,13 @@ final class HostCommand implements Callable<Integer> {
     return 0;
   }
 
-  private Federation start(Coalition coalition, Optional<Dataset> given, PrintWriter out) throws InterruptedException {
-TestData test = given.isPresent() ? TestData.always(given) : run -> coalition.testData(run.id()).map(path -> () -> Datasets.open(path, Split.TEST));
+  private Federation start(Coalition coalition, Optional<Dataset> given, PrintWriter out)
+      throws InterruptedException {
+    TestData test =
+        given.isPresent()
+            ? TestData.always(given)
+            : run ->
+                coalition.testData(run.id()).map(path -> () -> Datasets.open(path, Split.TEST));
     if (cluster != null) {
       Sizing sizing = cluster.createTopics(Sizing.DEFAULT);
       coalition.writeCluster(cluster.config());

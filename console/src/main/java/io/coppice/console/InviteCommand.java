@@ -1,16 +1,16 @@
 package io.coppice.console;
 
-import io.coppice.service.ClusterOptions;
-import picocli.CommandLine;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
+import io.coppice.service.ClusterOptions;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -45,9 +45,9 @@ final class InviteCommand implements Callable<Integer> {
         out.printf("%s is no longer invited.%n", name);
       }
       tellStranded(coalition, out);
-return 0;
-}
-for (String name : names) {
+      return 0;
+    }
+    for (String name : names) {
       Optional<Partner> partner = coalition.partners().find(name);
       if (!again && partner.flatMap(Partner::agent).isPresent()) {
         throw UserError.badInput(
@@ -65,19 +65,22 @@ for (String name : names) {
             + "  coppice join %s --data PATIENTS.csv%n",
         file(names.getFirst()));
     if (again) {
-tellStranded(coalition, out);
-}
-return 0;
-}
+      tellStranded(coalition, out);
+    }
+    return 0;
+  }
 
-private void tellStranded(Coalition coalition, PrintWriter out) throws InterruptedException {
-try {
-ClusterOptions cluster = CommandLine.populateCommand(new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
-CoalitionDefaults.stranded(coalition, cluster.open()).forEach(out::println);
-} catch (UserError e) {
-out.println("The log does not answer; 'coppice run start' will name runs that cannot continue.");
-}
-}
+  private void tellStranded(Coalition coalition, PrintWriter out) throws InterruptedException {
+    try {
+      ClusterOptions cluster =
+          CommandLine.populateCommand(
+              new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
+      CoalitionDefaults.stranded(coalition, cluster.open()).forEach(out::println);
+    } catch (UserError e) {
+      out.println(
+          "The log does not answer; 'coppice run start' will name runs that cannot continue.");
+    }
+  }
 
   private static Path file(String name) {
     return Path.of(name + ".invitation");

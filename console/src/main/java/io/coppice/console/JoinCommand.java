@@ -1,28 +1,24 @@
 package io.coppice.console;
 
-import io.coppice.console.join.OwnData;
 import io.coppice.console.join.BootService;
-import java.util.stream.Stream;
-import java.nio.file.Files;
-import io.coppice.run.relay.Membership;
-import java.io.IOException;
-import java.util.List;
+import io.coppice.console.join.OwnData;
 import io.coppice.console.join.PartnerHome;
 import io.coppice.console.join.Questions;
 import io.coppice.console.join.TakingPart;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Datasets;
-import io.coppice.learning.data.Split;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
-import io.coppice.run.user.Figures;
+import io.coppice.run.relay.Membership;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.service.StopSignal;
+import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -46,77 +42,93 @@ final class JoinCommand implements Callable<Integer> {
   private String proxy;
 
   @Option(names = "--install-service")
-private boolean installsService;
+  private boolean installsService;
 
-@Option(names = "--remove-service")
-private boolean removesService;
+  @Option(names = "--remove-service")
+  private boolean removesService;
 
-@Spec private CommandSpec spec;
+  @Spec private CommandSpec spec;
 
   @Override
   public Integer call() throws Exception {
     PrintWriter out = spec.commandLine().getOut();
-    Invitation invitation = Invitation.read(invitationFile != null ? invitationFile : onlyInvitation());
-PartnerHome home = new PartnerHome(invitation.partner(), Optional.ofNullable(directory).orElse(Path.of(invitation.partner())));
-BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
-if (removesService) {
-service.remove();
-out.printf("The service is removed. Your key and your answers stay in %s.%n", home.directory());
-return 0;
-}
-Membership usual = home.member(invitation, Optional.ofNullable(proxy));
-Membership member = installsService ? usual.withProxyInUse() : usual;
-Optional<LockFile> lock = home.lock();
-if (lock.isEmpty()) {
-answerForService(home, member, out);
-return 0;
-}
-try (LockFile _ = lock.get()) {
-Path path = Optional.ofNullable(dataPath).or(home::data).orElseThrow(() -> UserError.badInput("--data is missing: name your file or directory."));
-OwnData data = UserError.reading("--data", () -> new OwnData(home, path, out::println));
-home.remember(path);
-LogFile.open(home.file("coppice.log"));
-Log log;
-try (StopSignal stop = new StopSignal()) {
-log = stop.untilThere(out, () -> home.connect(invitation, member));
-}
-Questions questions = new Questions(home, log, out);
-questions.askFirst();
-if (!installsService) {
-try (StopSignal stop = new StopSignal(); TakingPart taking = new TakingPart(home, log, data, out)) {
-out.printf("%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
-taking.run(questions, () -> home.connect(invitation, member), stop);
-}
-return 0;
-}
-questions.askAbout(log.runs());
-}
-out.printf("The service is running, and starts at boot. %s shows what it does.%n", service.install(invitation));
-return 0;
-}
+    Invitation invitation =
+        Invitation.read(invitationFile != null ? invitationFile : onlyInvitation());
+    PartnerHome home =
+        new PartnerHome(
+            invitation.partner(),
+            Optional.ofNullable(directory).orElse(Path.of(invitation.partner())));
+    BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
+    if (removesService) {
+      service.remove();
+      out.printf(
+          "The service is removed. Your key and your answers stay in %s.%n", home.directory());
+      return 0;
+    }
+    Membership usual = home.member(invitation, Optional.ofNullable(proxy));
+    Membership member = installsService ? usual.withProxyInUse() : usual;
+    Optional<LockFile> lock = home.lock();
+    if (lock.isEmpty()) {
+      answerForService(home, member, out);
+      return 0;
+    }
+    try (LockFile _ = lock.get()) {
+      Path path =
+          Optional.ofNullable(dataPath)
+              .or(home::data)
+              .orElseThrow(
+                  () -> UserError.badInput("--data is missing: name your file or directory."));
+      OwnData data = UserError.reading("--data", () -> new OwnData(home, path, out::println));
+      home.remember(path);
+      LogFile.open(home.file("coppice.log"));
+      Log log;
+      try (StopSignal stop = new StopSignal()) {
+        log = stop.untilThere(out, () -> home.connect(invitation, member));
+      }
+      Questions questions = new Questions(home, log, out);
+      questions.askFirst();
+      if (!installsService) {
+        try (StopSignal stop = new StopSignal();
+            TakingPart taking = new TakingPart(home, log, data, out)) {
+          out.printf(
+              "%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
+          taking.run(questions, () -> home.connect(invitation, member), stop);
+        }
+        return 0;
+      }
+      questions.askAbout(log.runs());
+    }
+    out.printf(
+        "The service is running, and starts at boot. %s shows what it does.%n",
+        service.install(invitation));
+    return 0;
+  }
 
-private Path onlyInvitation() throws IOException {
-try (Stream<Path> files = Files.list(Path.of(""))) {
-List<Path> found = files.filter(file -> file.toString().endsWith(".invitation")).toList();
-if (found.size() != 1) {
-throw UserError.badInput("This directory has %d invitations: name yours, as in 'coppice join clinic-a.invitation'.", found.size());
-}
-return found.getFirst();
-}
-}
+  private Path onlyInvitation() throws IOException {
+    try (Stream<Path> files = Files.list(Path.of(""))) {
+      List<Path> found = files.filter(file -> file.toString().endsWith(".invitation")).toList();
+      if (found.size() != 1) {
+        throw UserError.badInput(
+            "This directory has %d invitations: name yours, as in 'coppice join clinic-a.invitation'.",
+            found.size());
+      }
+      return found.getFirst();
+    }
+  }
 
-/** Another process takes part. It finds the answers in the directory. */
-private void answerForService(PartnerHome home, Membership member, PrintWriter out) {
-String running = "Partner " + home.partner() + " is running already, in " + home.directory();
-boolean hasOtherData = dataPath != null && !home.data().equals(Optional.of(dataPath.toAbsolutePath().normalize()));
-if (installsService || hasOtherData || !home.hasConsented()) {
-throw UserError.failed(running + ": stop it first, with Ctrl-C or --remove-service.");
-}
-out.println(running + ".");
-home.lines(TakingPart.NEWS).forEach(out::println);
-Log log = Log.of(member.cluster());
-if (!new Questions(home, log, out).askAbout(log.runs())) {
-out.println("No question is open.");
-}
-}
+  /** Another process takes part. It finds the answers in the directory. */
+  private void answerForService(PartnerHome home, Membership member, PrintWriter out) {
+    String running = "Partner " + home.partner() + " is running already, in " + home.directory();
+    boolean hasOtherData =
+        dataPath != null && !home.data().equals(Optional.of(dataPath.toAbsolutePath().normalize()));
+    if (installsService || hasOtherData || !home.hasConsented()) {
+      throw UserError.failed(running + ": stop it first, with Ctrl-C or --remove-service.");
+    }
+    out.println(running + ".");
+    home.lines(TakingPart.NEWS).forEach(out::println);
+    Log log = Log.of(member.cluster());
+    if (!new Questions(home, log, out).askAbout(log.runs())) {
+      out.println("No question is open.");
+    }
+  }
 }

@@ -1,44 +1,44 @@
 package io.coppice.console;
 
-import java.util.HashMap;
-import java.util.Set;
-import picocli.CommandLine.Option;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.user.Figures;
-import picocli.CommandLine.Command;
-import io.coppice.schemas.Topic;
 import io.coppice.audit.RunVerifier;
-import io.coppice.run.RunDefinition;
-import java.util.Map;
-import java.util.concurrent.Callable;
-import io.coppice.run.log.KafkaEvidence;
-import java.nio.channels.FileChannel;
 import io.coppice.audit.Verification;
-import java.nio.file.Files;
-import java.util.stream.Collectors;
-import java.io.IOException;
-import java.util.TreeSet;
+import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleManifest;
+import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.RecordSource;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.RunArchived;
+import io.coppice.schemas.Topic;
+import io.coppice.service.ClusterOptions;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.common.TopicPartition;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
-import org.apache.kafka.clients.admin.RecordsToDelete;
-import io.coppice.run.log.Log;
-import java.util.List;
-import java.io.PrintWriter;
-import io.coppice.schemas.RunArchived;
-import io.coppice.run.user.UserError;
-import org.apache.kafka.common.TopicPartition;
-import io.coppice.audit.bundle.BundleWriter;
-import io.coppice.run.log.RecordSource;
-import picocli.CommandLine.Model.CommandSpec;
-import io.coppice.service.ClusterOptions;
-import io.coppice.run.user.CoppiceVersion;
-import io.coppice.audit.bundle.BundleEvidence;
-import picocli.CommandLine.ArgGroup;
-import java.nio.file.DirectoryStream;
-import io.coppice.run.draft.Continuation;
 
 /**
  * {@code coppice run archive}. Kafka deletes only the start of a partition, and runs share
@@ -46,8 +46,6 @@ import io.coppice.run.draft.Continuation;
  */
 @Command(name = "archive", mixinStandardHelpOptions = true)
 final class RunArchiveCommand implements Callable<Integer> {
-
-  
 
   @Parameters(paramLabel = "RUN")
   private String runId;
@@ -74,21 +72,33 @@ final class RunArchiveCommand implements Callable<Integer> {
       throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
     }
     if (Continuation.needed(all).contains(runId)) {
-      throw UserError.failed("Partners need run %s to check the run that continues it ('--from last'); archive it when that one is finished.", runId);
+      throw UserError.failed(
+          "Partners need run %s to check the run that continues it ('--from last'); archive it when that one is finished.",
+          runId);
     }
     PrintWriter out = spec.commandLine().getOut();
     if (!Files.exists(receipt(view))) {
       export(log, view);
-      out.printf("%s: the evidence of run %s, verified. Keep it on another disk.%n", archive.resolve(runId), run.id());
+      out.printf(
+          "%s: the evidence of run %s, verified. Keep it on another disk.%n",
+          archive.resolve(runId), run.id());
     }
-    Set<String> archived = all.stream().filter(one -> Files.exists(receipt(one))).map(one -> one.run().id()).collect(Collectors.toSet());
+    Set<String> archived =
+        all.stream()
+            .filter(one -> Files.exists(receipt(one)))
+            .map(one -> one.run().id())
+            .collect(Collectors.toSet());
     delete(log, archived);
-    out.printf("Deleted from the log: %s. The brokers remove their files within minutes.%n", Figures.bytes(bytes));
+    out.printf(
+        "Deleted from the log: %s. The brokers remove their files within minutes.%n",
+        Figures.bytes(bytes));
     all.stream()
         .map(RunView::run)
         .filter(other -> inTheWay.contains(other.id()))
         .filter(other -> other.since() < view.finished().get().getFinishedAt().toEpochMilli())
-        .forEach(other -> out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive));
+        .forEach(
+            other ->
+                out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive));
     return 0;
   }
 
@@ -106,13 +116,19 @@ final class RunArchiveCommand implements Callable<Integer> {
     try (KafkaEvidence evidence = new KafkaEvidence(log);
         ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "export")) {
       if (!Files.exists(bundle.resolve(BundleManifest.FILE))) {
-        new BundleWriter(evidence, "the log", CoppiceVersion.read()).write(view.run(), bundle, line::show);
+        new BundleWriter(evidence, "the log", CoppiceVersion.read())
+            .write(view.run(), bundle, line::show);
       }
     }
     try (BundleEvidence copy = BundleEvidence.open(bundle)) {
-      Verification result = new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
-      if (!result.holds() || !result.head().equals(view.seal()) || !copy.checkFiles(_ -> {}).isEmpty()) {
-        throw UserError.failed("%s does not prove run %s, so nothing is deleted; 'coppice audit verify --bundle %1$s' says why.", bundle, runId);
+      Verification result =
+          new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
+      if (!result.holds()
+          || !result.head().equals(view.seal())
+          || !copy.checkFiles(_ -> {}).isEmpty()) {
+        throw UserError.failed(
+            "%s does not prove run %s, so nothing is deleted; 'coppice audit verify --bundle %1$s' says why.",
+            bundle, runId);
       }
     }
     try (DirectoryStream<Path> files = Files.newDirectoryStream(bundle)) {
@@ -132,7 +148,9 @@ final class RunArchiveCommand implements Callable<Integer> {
     try (LogReader reader = new LogReader(log.cluster())) {
       for (Topic topic : Topic.ARCHIVED) {
         for (int p = 0; p < reader.partitions(topic); p++) {
-          cuts.put(new TopicPartition(log.cluster().name(topic), p), RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived)));
+          cuts.put(
+              new TopicPartition(log.cluster().name(topic), p),
+              RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived)));
           reader.unfollow(topic);
         }
       }

@@ -22,10 +22,10 @@ final class RunArgument {
    * @throws UserError if there is none, or several are unfinished
    */
   RunDefinition find(Log log) {
-return find(log, runId);
-}
+    return find(log, runId);
+  }
 
-static RunDefinition find(Log log, String runId) {
+  static RunDefinition find(Log log, String runId) {
     List<RunDefinition> runs = log.runs();
     if (runs.isEmpty()) {
       throw UserError.notYet("The log has no run yet: 'coppice run start' defines one.");

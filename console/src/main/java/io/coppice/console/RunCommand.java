@@ -21,7 +21,8 @@ import picocli.CommandLine.Spec;
       RunListCommand.class,
       RunShowCommand.class,
       RunStatusCommand.class,
-      RunWatchCommand.class, RunArchiveCommand.class
+      RunWatchCommand.class,
+      RunArchiveCommand.class
     })
 final class RunCommand {
 

@@ -6,6 +6,7 @@ import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.Split;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
@@ -20,7 +21,9 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import io.coppice.service.TopicOptions;
+import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.LocalDateTime;
@@ -86,6 +89,9 @@ final class RunStartCommand implements Callable<Integer> {
       draft.option("--run", "run", runId);
     }
     PrintWriter out = spec.commandLine().getOut();
+    if (coalition.isPresent() && !dryRun) {
+      CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
+    }
     NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
     if (next != null) {
       draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
@@ -117,6 +123,9 @@ final class RunStartCommand implements Callable<Integer> {
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
     Log log = Log.of(cluster.config());
+    if (coalition.isPresent() && log.find(Optional.of(run.getRunId())).isEmpty()) {
+      nameTestData(coalition.get(), RunDefinition.of(run, 0), out);
+    }
     try (StopSignal stop = new StopSignal()) {
       RunDefinition defined = define(log, weights, run, out);
       if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
@@ -134,6 +143,23 @@ final class RunStartCommand implements Callable<Integer> {
       }
     }
     return 0;
+  }
+
+  /** A run that continues is tested like the one before it, unless there are newer data. */
+  private void nameTestData(Coalition coalition, RunDefinition run, PrintWriter out)
+      throws IOException {
+    Optional<Path> test =
+        Optional.ofNullable(data)
+            .or(
+                () ->
+                    Continuation.from(run).flatMap(earlier -> coalition.testData(earlier.getRun())))
+            .filter(Files::exists);
+    if (test.isPresent() && run.isComputable()) {
+      coalition.testOn(run.id(), test.get());
+      out.printf(
+          "'coppice host' tests the models on %s, unless it has --test-data. All partners see the figures.%n",
+          test.get());
+    }
   }
 
   /** Adds settings that follow from the operator's own data, which may be that of one partner. */

@@ -1,10 +1,10 @@
 package io.coppice.agent;
 
-import java.util.function.UnaryOperator;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.RunDefinition;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
  * The data on one device. They never leave it.
@@ -15,12 +15,15 @@ import java.util.Optional;
  * @param privately chooses those of the fitted training samples that a private run may use
  */
 public record AgentData(
-    Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning, UnaryOperator<Dataset> privately) {
+    Dataset train,
+    Optional<Dataset> holdOut,
+    Optional<Dataset> initialPruning,
+    UnaryOperator<Dataset> privately) {
 
-/** Data that do not change. */
-public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
-this(train, holdOut, initialPruning, UnaryOperator.identity());
-}
+  /** Data that do not change. */
+  public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
+    this(train, holdOut, initialPruning, UnaryOperator.identity());
+  }
 
   /** Training data only. */
   public static AgentData of(Dataset train) {
@@ -34,6 +37,9 @@ this(train, holdOut, initialPruning, UnaryOperator.identity());
    */
   AgentData fit(RunDefinition run) {
     Dataset fitted = run.fit(train);
-return new AgentData(run.isPrivate() ? privately.apply(fitted) : fitted, holdOut.map(run::fit), initialPruning.map(run::fit));
+    return new AgentData(
+        run.isPrivate() ? privately.apply(fitted) : fitted,
+        holdOut.map(run::fit),
+        initialPruning.map(run::fit));
   }
 }

@@ -1,11 +1,9 @@
 package io.coppice.agent;
 
 import io.coppice.audit.Owner;
-import java.util.Map;
-import io.coppice.run.privacy.Consent;
-import java.nio.ByteBuffer;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
+import io.coppice.run.privacy.Consent;
 import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -14,8 +12,10 @@ import io.coppice.service.ConsentOption;
 import io.coppice.service.Program;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,11 +81,12 @@ public final class AgentProgram extends Program {
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
     cluster.forAgent(name);
     Consent given = consent.read().withSamples(Math.max(samples, SumRules.LEAST_SAMPLES));
-identity =
+    identity =
         new AgentIdentity(
             name,
             key.read(name, slot.map(taken -> taken.directory().resolve("key.pem"))),
-            given, demand(given));
+            given,
+            demand(given));
     runs.forEach(run -> UserError.checkName("--run", run));
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     own = data.read(slot.map(AgentSlot::number));
@@ -118,8 +119,9 @@ identity =
           "--privacy required needs --run and --partners: otherwise the operator would choose the"
               + " run and its partners.");
     }
-    Map<String, ByteBuffer> known = UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
-return Optional.of(new PrivacyDemand(new Owner(given, Agreements.to(known)), keepers));
+    Map<String, ByteBuffer> known =
+        UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
+    return Optional.of(new PrivacyDemand(new Owner(given, Agreements.to(known)), keepers));
   }
 
   @Override

@@ -1,11 +1,11 @@
 package io.coppice.agent;
 
-import java.util.function.Supplier;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
 import io.coppice.service.Supervised;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * An {@link EdgeAgent} in its own thread. A device whose link breaks comes back by itself; one that
@@ -14,7 +14,7 @@ import java.util.Optional;
 public final class AgentRunner extends Supervised<EdgeAgent> {
 
   private final RunDefinition run;
-private final AgentMetrics metrics;
+  private final AgentMetrics metrics;
 
   public AgentRunner(
       Log log,
@@ -30,15 +30,15 @@ private final AgentMetrics metrics;
         () -> new EdgeAgent(log, run, identity, data.get(), device, link, metrics),
         metrics.failures());
     this.run = run;
-this.metrics = metrics;
+    this.metrics = metrics;
     metrics.show(this::phase);
   }
 
   RunDefinition run() {
-return run;
-}
+    return run;
+  }
 
-/** What the agent is doing now. */
+  /** What the agent is doing now. */
   public EdgeAgent.Phase phase() {
     return current().map(EdgeAgent::phase).orElse(EdgeAgent.Phase.WAITING_FOR_RUN);
   }

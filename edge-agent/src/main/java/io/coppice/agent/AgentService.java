@@ -1,24 +1,24 @@
 package io.coppice.agent;
 
-import org.slf4j.Logger;
-import java.util.function.Function;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.Queue;
-import java.time.Duration;
-import org.slf4j.LoggerFactory;
-import java.time.Instant;
-import java.util.function.Predicate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.service.Health;
 import io.coppice.service.RunService;
 import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The runs that a device takes part in: all that have not ended, or those that its settings name.
@@ -29,9 +29,9 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class AgentService extends RunService {
 
   private static final Logger LOG = LoggerFactory.getLogger(AgentService.class);
-private static final Duration REFUSALS_CHECKED = Duration.ofMinutes(1);
+  private static final Duration REFUSALS_CHECKED = Duration.ofMinutes(1);
 
-private final AgentIdentity identity;
+  private final AgentIdentity identity;
   private final List<String> wanted;
   private final Function<RunDefinition, AgentData> data;
   private final SharedDevice device;
@@ -42,9 +42,9 @@ private final AgentIdentity identity;
   private final Map<String, AgentRunner> runners = new ConcurrentHashMap<>();
 
   /** Says which runners must start over. */
-private final Queue<Predicate<AgentRunner>> restarts = new ConcurrentLinkedQueue<>();
+  private final Queue<Predicate<AgentRunner>> restarts = new ConcurrentLinkedQueue<>();
 
-private Instant checked = Instant.now();
+  private Instant checked = Instant.now();
 
   /**
    * @param wanted ids of the runs, which need not exist yet; empty for all
@@ -55,7 +55,8 @@ private Instant checked = Instant.now();
       Log log,
       AgentIdentity identity,
       List<String> wanted,
-      Function<RunDefinition, AgentData> data, SharedDevice device,
+      Function<RunDefinition, AgentData> data,
+      SharedDevice device,
       DeviceLink link,
       MeterRegistry registry) {
     super("agent", log, registry, "agent", identity.agentId());
@@ -86,7 +87,8 @@ private Instant checked = Instant.now();
 
   private AgentRunner runner(RunDefinition run) {
     AgentMetrics metrics = new AgentMetrics(registry, identity.agentId(), run.id());
-    AgentRunner runner = new AgentRunner(log, run, identity, () -> data.apply(run), device, link, metrics);
+    AgentRunner runner =
+        new AgentRunner(log, run, identity, () -> data.apply(run), device, link, metrics);
     runners.put(run.id(), runner);
     return runner;
   }
@@ -122,7 +124,8 @@ private Instant checked = Instant.now();
     }
     if (wanted.isEmpty() && checked.plus(REFUSALS_CHECKED).isBefore(Instant.now())) {
       checked = Instant.now();
-      runners(runner -> runner.isRefused() && log.state(runner.run()).isOver()).forEach(this::forget);
+      runners(runner -> runner.isRefused() && log.state(runner.run()).isOver())
+          .forEach(this::forget);
     }
   }
 

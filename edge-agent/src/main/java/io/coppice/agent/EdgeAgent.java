@@ -33,7 +33,6 @@ import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
@@ -119,8 +118,8 @@ public final class EdgeAgent implements Supervised.Work {
   /** The end of the run; null before it. */
   private RunFinished end;
 
-/** Whether the run had ended before the agent came. */
-private boolean wasOver;
+  /** Whether the run had ended before the agent came. */
+  private boolean wasOver;
 
   /** The newest round, if it was not to be evaluated; an early end can make it the last one. */
   private FoldedRound unevaluated;
@@ -183,23 +182,24 @@ private boolean wasOver;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      phase = refusal != null ? Phase.REFUSED : end != null || wasOver ? Phase.FINISHED : Phase.STOPPED;
+      phase =
+          refusal != null ? Phase.REFUSED : end != null || wasOver ? Phase.FINISHED : Phase.STOPPED;
       LOG.info("agent {} has left run {} ({})", identity.agentId(), run.id(), phase);
     }
   }
 
   private void takePart() throws InterruptedException {
     RunState state = log.state(run);
-wasOver = state.isOver();
-if (wasOver) {
-return;
-}
-checkNetwork();
-checkAdmission(state);
+    wasOver = state.isOver();
+    if (wasOver) {
+      return;
+    }
+    checkNetwork();
+    checkAdmission(state);
     data = fittingData();
-if (stopped) {
-return; // its writer would fence the agent that has replaced this one
-}
+    if (stopped) {
+      return; // its writer would fence the agent that has replaced this one
+    }
     if (run.fleetQuantile().isPresent()) {
       phase = Phase.MEASURING;
       profile = measure();
@@ -277,22 +277,22 @@ return; // its writer would fence the agent that has replaced this one
    * Comes before the first write: a writer with this id would fence the agent that it belongs to.
    */
   private void checkAdmission(RunState state) throws InterruptedException {
-if (identity.demand().isPresent()) {
-PrivacyDemand demand = identity.demand().get();
-refuseIf(AbsenceReason.PRIVACY, demand.refusal(run.definition()));
-demand.owner().toPartners(run).ifPresent(EdgeAgent::refuse);
-demand.owner().toDefinition(log, run).ifPresent(EdgeAgent::refuse);
-} else {
-refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
-}
+    if (identity.demand().isPresent()) {
+      PrivacyDemand demand = identity.demand().get();
+      refuseIf(AbsenceReason.PRIVACY, demand.refusal(run.definition()));
+      demand.owner().toPartners(run).ifPresent(EdgeAgent::refuse);
+      demand.owner().toDefinition(log, run).ifPresent(EdgeAgent::refuse);
+    } else {
+      refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
+    }
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
   }
 
   private static void refuse(Owner.Objection objection) {
-throw new RefusedException(objection.reason(), objection.sentence());
-}
+    throw new RefusedException(objection.reason(), objection.sentence());
+  }
 
-private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
+  private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
     if (refused.isPresent()) {
       throw new RefusedException(reason, refused.get());
     }
@@ -345,7 +345,8 @@ private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
   /** A finished run is followed to its last model, which may still have to be evaluated. */
   private boolean isOver() {
     return end != null
-        && (end.getRounds() == 0 || follower.model().filter(model -> model.nextRound() >= end.getRounds()).isPresent());
+        && (end.getRounds() == 0
+            || follower.model().filter(model -> model.nextRound() >= end.getRounds()).isPresent());
   }
 
   private void join() {
@@ -363,7 +364,7 @@ private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
             .setCostProfile(profile)
             .setPublicKey(identity.publicKey())
             .build());
-tell(Optional.empty());
+    tell(Optional.empty());
     writer.commit();
     LOG.info(
         "agent {} joined run {} with {} samples",
@@ -458,7 +459,9 @@ tell(Optional.empty());
     long bytesUp = writer.bytesWritten() - before;
     long bytesDown = follower.bytesRead() - bytesDownReported;
     bytesDownReported = follower.bytesRead();
-    writer.sendMetric(log.serdes(), AgentRound.newBuilder()
+    writer.sendMetric(
+        log.serdes(),
+        AgentRound.newBuilder()
             .setRound(update.round())
             .setAgentId(identity.agentId())
             .setTrainSeconds(records.submission().getTrainSeconds())
@@ -497,8 +500,6 @@ tell(Optional.empty());
     writer.commit();
     metrics.evaluated(result);
   }
-
-  
 
   private final class Watcher implements RunFollower.Listener {
 

@@ -261,7 +261,7 @@ final class LocalWork implements AutoCloseable {
 
   @Override
   public void close() {
-device.free(run.architecture(), run.loss(), training.getBatchSize());
+    device.free(run.architecture(), run.loss(), training.getBatchSize());
     if (evaluator != null) {
       evaluator.close();
     }

@@ -3,9 +3,7 @@ package io.coppice.agent;
 import io.coppice.audit.Owner;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.TrainingRun;
-import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -25,13 +23,14 @@ public record PrivacyDemand(Owner owner, List<String> keepers) {
               + " only (--privacy required).",
           run.getRunId());
     }
-    
+
     return keepers.stream()
-        .filter(keeper ->  !privacy.getKeepers().contains(keeper))
+        .filter(keeper -> !privacy.getKeepers().contains(keeper))
         .findFirst()
         .flatMap(
             keeper ->
-                refusal("Run %s has no keeper %s, which this agent demands.", run.getRunId(), keeper));
+                refusal(
+                    "Run %s has no keeper %s, which this agent demands.", run.getRunId(), keeper));
   }
 
   private static Optional<String> refusal(String sentence, Object... values) {

@@ -1,7 +1,5 @@
 package io.coppice.agent;
 
-import java.util.stream.Stream;
-import java.util.Objects;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
@@ -14,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -22,6 +21,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * What the agents of a process share. One of them reads the log for all, and the device is measured
@@ -36,7 +36,7 @@ public final class SharedDevice implements AutoCloseable {
 
   private static final Duration REST = Duration.ofSeconds(3);
 
-private record Shape(Architecture architecture, Loss loss, int batchSize) {}
+  private record Shape(Architecture architecture, Loss loss, int batchSize) {}
 
   private record Round(Shape shape, int localSteps, boolean withImportance) {}
 
@@ -45,7 +45,7 @@ private record Shape(Architecture architecture, Loss loss, int batchSize) {}
   private final Map<Shape, Queue<LocalTrainer>> idle = new ConcurrentHashMap<>();
   private final ReentrantLock measuring = new ReentrantLock();
   private final Map<Round, CostProfiler.Profile> profiles = new HashMap<>();
-private volatile long lastUse = System.nanoTime();
+  private volatile long lastUse = System.nanoTime();
 
   /**
    * @param places agents that may compute at the same time, at least 1
@@ -70,17 +70,17 @@ private volatile long lastUse = System.nanoTime();
     try {
       return work.get();
     } finally {
-lastUse = System.nanoTime();
+      lastUse = System.nanoTime();
       places.release();
     }
   }
 
   /** Whether no run has needed the device lately. */
-public boolean isIdle() {
-return places.availablePermits() > 0 && System.nanoTime() - lastUse > REST.toNanos();
-}
+  public boolean isIdle() {
+    return places.availablePermits() > 0 && System.nanoTime() - lastUse > REST.toNanos();
+  }
 
-/** Trains as soon as there is a place. */
+  /** Trains as soon as there is a place. */
   <V> V train(Architecture architecture, Loss loss, int batchSize, Function<LocalTrainer, V> work)
       throws InterruptedException {
     Shape shape = new Shape(architecture, loss, batchSize);

@@ -1,12 +1,12 @@
 package io.coppice.agent;
 
-import io.coppice.audit.Owner;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Consent;
-import io.coppice.run.privacy.Agreements;
-import io.coppice.schemas.AbsenceReason;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.audit.Owner;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Agreements;
+import io.coppice.run.privacy.Consent;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -29,7 +29,9 @@ class PrivacyDemandTest {
 
   private static String refusal(
       TrainingRun run, Map<String, ByteBuffer> partners, String... keepers) {
-    return new PrivacyDemand(new Owner(Consent.ANY, Agreements.to(partners)), List.of(keepers)).refusal(run).orElse("");
+    return new PrivacyDemand(new Owner(Consent.ANY, Agreements.to(partners)), List.of(keepers))
+        .refusal(run)
+        .orElse("");
   }
 
   @Test
@@ -46,11 +48,13 @@ class PrivacyDemandTest {
 
   @Test
   void norIsOneWithAnotherSetOfPartners() {
-for (String other : List.of("west", "south")) { // another key; one partner has left
-Map<String, ByteBuffer> known = partners.known();
-known.put(other, Signatures.encode(Signatures.newKeyPair().getPublic()));
-assertThat(new Owner(Consent.ANY, Agreements.to(known)).toPartners(RunDefinition.of(run, 0))).map(Owner.Objection::reason).contains(AbsenceReason.DECLINED);
-}
+    for (String other : List.of("west", "south")) { // another key; one partner has left
+      Map<String, ByteBuffer> known = partners.known();
+      known.put(other, Signatures.encode(Signatures.newKeyPair().getPublic()));
+      assertThat(new Owner(Consent.ANY, Agreements.to(known)).toPartners(RunDefinition.of(run, 0)))
+          .map(Owner.Objection::reason)
+          .contains(AbsenceReason.DECLINED);
+    }
   }
 
   @Test

@@ -87,7 +87,7 @@ final class BrokerSettings {
   private static void retention(Map<String, Object> settings) {
     settings.put("log.retention.ms", -1);
     settings.put("log.retention.bytes", -1);
-settings.put("log.retention.check.interval.ms", 10_000); // for archived runs
+    settings.put("log.retention.check.interval.ms", 10_000); // for archived runs
     // Otherwise offsets would expire after a week, and a run could not be resumed.
     settings.put("offsets.retention.minutes", Integer.MAX_VALUE);
   }

@@ -1,10 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.Owner;
-import io.coppice.run.privacy.Consent;
-import java.nio.ByteBuffer;
 import java.security.KeyPair;
-import java.util.Map;
 
 /**
  * Which partner a keeper works for, and whom it knows.
@@ -14,5 +11,4 @@ import java.util.Map;
  * @param verifies whether the keeper recomputes the whole log. If not, it takes aggregates and
  *     masks as they are, and the operator could give agents a crafted model
  */
-public record KeeperIdentity(
-    String name, KeyPair key, Owner owner, boolean verifies) {}
+public record KeeperIdentity(String name, KeyPair key, Owner owner, boolean verifies) {}

@@ -1,8 +1,8 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.Owner;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.schemas.keys.KeyFile;
@@ -53,7 +53,8 @@ public final class KeeperProgram extends Program {
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
     lock = lock();
-    identity = new KeeperIdentity(partner, key, new Owner(consent.read(), Agreements.to(known)), verify);
+    identity =
+        new KeeperIdentity(partner, key, new Owner(consent.read(), Agreements.to(known)), verify);
   }
 
   /** With two memories, two keepers could publish two sums of a round. */

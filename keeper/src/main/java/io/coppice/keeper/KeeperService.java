@@ -1,6 +1,5 @@
 package io.coppice.keeper;
 
-import java.nio.file.Files;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
@@ -9,6 +8,7 @@ import io.coppice.service.RunService;
 import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -60,9 +60,9 @@ public final class KeeperService extends RunService {
       return List.of();
     }
     Path file = directory.resolve(run.id() + ".keys");
-if (!Files.exists(file) && wasFinished(run)) {
-return List.of();
-}
+    if (!Files.exists(file) && wasFinished(run)) {
+      return List.of();
+    }
     return List.of(
         new Worker(run.id(), () -> new RunUnblinder(log, run, identity, file, meters), failures));
   }

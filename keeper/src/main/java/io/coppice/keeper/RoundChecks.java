@@ -1,13 +1,10 @@
 package io.coppice.keeper;
 
-import java.util.function.Predicate;
-import java.util.Objects;
-import io.coppice.schemas.Partner;
-import java.util.stream.Collectors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
@@ -15,8 +12,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Whether a round's sum may be unblinded. The operator writes the ledger, so only signatures count:
@@ -27,21 +27,26 @@ final class RoundChecks {
   private final RunDefinition run;
   private final Predicate<Partner> isKnown;
 
-/** The partner that has vouched for each agent. */
-private final Map<String, Partner> vouching = new HashMap<>();
+  /** The partner that has vouched for each agent. */
+  private final Map<String, Partner> vouching = new HashMap<>();
 
-RoundChecks(RunDefinition run, Predicate<Partner> isKnown) {
-this.run = run;
-this.isKnown = isKnown;
-for (TrustedKey agent : run.definition().getTrustedKeys()) {
-run.partnerKey(agent.getPartner()).filter(key -> Voucher.isGenuine(agent, key)).ifPresent(key -> vouching.put(agent.getAgentId(), new Partner(agent.getPartner(), key)));
-}
-}
+  RoundChecks(RunDefinition run, Predicate<Partner> isKnown) {
+    this.run = run;
+    this.isKnown = isKnown;
+    for (TrustedKey agent : run.definition().getTrustedKeys()) {
+      run.partnerKey(agent.getPartner())
+          .filter(key -> Voucher.isGenuine(agent, key))
+          .ifPresent(key -> vouching.put(agent.getAgentId(), new Partner(agent.getPartner(), key)));
+    }
+  }
 
-/** The partners whose updates are in a sum. */
-Set<Partner> partners(ContributorsNamed named) {
-return named.getContributors().stream().map(contributor -> vouching.get(contributor.getAgentId())).filter(Objects::nonNull).collect(Collectors.toSet());
-}
+  /** The partners whose updates are in a sum. */
+  Set<Partner> partners(ContributorsNamed named) {
+    return named.getContributors().stream()
+        .map(contributor -> vouching.get(contributor.getAgentId()))
+        .filter(Objects::nonNull)
+        .collect(Collectors.toSet());
+  }
 
   /**
    * Checks the contributors of a round.
@@ -52,12 +57,12 @@ return named.getContributors().stream().map(contributor -> vouching.get(contribu
    */
   Optional<String> refusal(
       ContributorsNamed named, Map<ByteBuffer, UpdateSubmitted> submissions, ByteBuffer start) {
-    
+
     Set<String> seen = new HashSet<>();
     for (Contributor contributor : named.getContributors()) {
       String id = contributor.getAgentId();
       UpdateSubmitted submission = submissions.get(contributor.getSubmissionDigest());
-      
+
       if (!seen.add(id)) {
         return refusal("agent %s is listed twice", id);
       }
@@ -70,11 +75,10 @@ return named.getContributors().stream().map(contributor -> vouching.get(contribu
       if (!submission.getBlinding().getStart().equals(start)) {
         return refusal("agent %s started from another model than the log says", id);
       }
-      
     }
     int least = run.definition().getPrivacy().getQuorum();
     long known = partners(named).stream().filter(isKnown).count();
-return known >= least
+    return known >= least
         ? Optional.empty()
         : refusal("it has updates of only %d known partners, and needs %d", known, least);
   }

@@ -1,7 +1,5 @@
 package io.coppice.keeper;
 
-import io.coppice.run.view.Absence;
-import io.coppice.schemas.AbsenceReason;
 import io.coppice.audit.LiveVerifier;
 import io.coppice.audit.Owner.Objection;
 import io.coppice.run.RunDefinition;
@@ -18,6 +16,8 @@ import io.coppice.run.model.RunFollower;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.run.privacy.Unblinder;
 import io.coppice.run.privacy.Voucher;
+import io.coppice.run.view.Absence;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -84,13 +84,13 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
   private ContributorsNamed due;
 
   /** Why this keeper will never continue the run; null if it will. */
-private volatile Objection refusal;
+  private volatile Objection refusal;
 
-/** Why it waits for its owner. */
-private volatile Optional<Objection> question = Optional.empty();
+  /** Why it waits for its owner. */
+  private volatile Optional<Objection> question = Optional.empty();
 
-/** What the operator was told last; null before the first time. */
-private Optional<AbsenceReason> told;
+  /** What the operator was told last; null before the first time. */
+  private Optional<AbsenceReason> told;
 
   private volatile boolean stopped;
 
@@ -109,11 +109,11 @@ private Optional<AbsenceReason> told;
   /** Why a sum stays blinded, in one sentence; empty while all is well. */
   Optional<String> refusal() {
     return objection().map(Objection::sentence);
-}
+  }
 
-private Optional<Objection> objection() {
-return Optional.ofNullable(refusal).or(() -> question);
-}
+  private Optional<Objection> objection() {
+    return Optional.ofNullable(refusal).or(() -> question);
+  }
 
   @Override
   public void stop() {
@@ -134,13 +134,13 @@ return Optional.ofNullable(refusal).or(() -> question);
       while (!stopped && !isFinished()) {
         follower.poll(POLL);
         if (follower.hasReadHistory() && !follower.state().isOver()) {
-act();
-tellOperator();
+          act();
+          tellOperator();
         }
       }
       if (isFinished()) {
         refusal = null;
-question = Optional.empty();
+        question = Optional.empty();
         if (memory != null) {
           memory.delete();
           LOG.info("run {} is finished: its keys are deleted", run.id());
@@ -163,19 +163,23 @@ question = Optional.empty();
   }
 
   private void tellOperator() {
-Optional<AbsenceReason> reason = objection().map(Objection::reason);
-if (!reason.equals(told)) {
-writer.begin();
-Absence.tell(writer, log, run, identity.name(), reason, identity.key().getPrivate());
-writer.commit();
-told = reason;
-}
-}
+    Optional<AbsenceReason> reason = objection().map(Objection::reason);
+    if (!reason.equals(told)) {
+      writer.begin();
+      Absence.tell(writer, log, run, identity.name(), reason, identity.key().getPrivate());
+      writer.commit();
+      told = reason;
+    }
+  }
 
-private void act() throws InterruptedException {
-if (hasLostKeys) {
-refusal = new Objection(AbsenceReason.KEYS, "Keeper %s has lost its keys for run %s, so the run cannot continue. Start a new run.".formatted(identity.name(), run.id()));
-}
+  private void act() throws InterruptedException {
+    if (hasLostKeys) {
+      refusal =
+          new Objection(
+              AbsenceReason.KEYS,
+              "Keeper %s has lost its keys for run %s, so the run cannot continue. Start a new run."
+                  .formatted(identity.name(), run.id()));
+    }
     if (published == null && !joining && refusal == null) {
       join();
     }
@@ -199,23 +203,26 @@ refusal = new Objection(AbsenceReason.KEYS, "Keeper %s has lost its keys for run
         || fold.maskVersion() != run.maskVersionIn(round)) {
       return;
     }
-    verifier.verifyBefore(round).ifPresent(fault -> refuse(AbsenceReason.LOG, round, "the log is wrong: " + fault));
+    verifier
+        .verifyBefore(round)
+        .ifPresent(fault -> refuse(AbsenceReason.LOG, round, "the log is wrong: " + fault));
     verifiedBefore = round;
   }
 
   private void join() throws InterruptedException {
-if (memory == null) {
-question = identity.owner().toPartners(run);
-if (question.isPresent()) {
-return;
-}
-refusal = identity.owner().toDefinition(log, run).orElse(null);
-Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC)).ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
-if (refusal != null) {
-LOG.error("keeper {} stays away: {}", identity.name(), refusal.sentence());
-return;
-}
-memory = KeeperMemory.create(file);
+    if (memory == null) {
+      question = identity.owner().toPartners(run);
+      if (question.isPresent()) {
+        return;
+      }
+      refusal = identity.owner().toDefinition(log, run).orElse(null);
+      Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC))
+          .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
+      if (refusal != null) {
+        LOG.error("keeper {} stays away: {}", identity.name(), refusal.sentence());
+        return;
+      }
+      memory = KeeperMemory.create(file);
     }
     writer.begin();
     writer.sendByRun(
@@ -240,14 +247,15 @@ memory = KeeperMemory.create(file);
     long start = System.nanoTime();
     ByteBuffer list = ContentDigest.of(run.id(), named);
     if (!memory.allows(named.getRound(), list)) {
-      refuse(AbsenceReason.LOG, named.getRound(), "it was unblinded before with other contributors");
+      refuse(
+          AbsenceReason.LOG, named.getRound(), "it was unblinded before with other contributors");
       return;
     }
     question = identity.owner().toSum(run, checks.partners(named));
-if (question.isPresent()) {
-return;
-}
-if (submissions == null) {
+    if (question.isPresent()) {
+      return;
+    }
+    if (submissions == null) {
       submissions = new Submissions(log, run, opened.getOpenedAt().toEpochMilli(), this::ignored);
     }
     Map<ByteBuffer, UpdateSubmitted> updates = submissions.of(named, () -> stopped);
@@ -283,11 +291,13 @@ if (submissions == null) {
   }
 
   private void refuse(AbsenceReason reason, int round, String because) {
-refusal = new Objection(reason,
-        String.format(
-            "Keeper %s does not unblind round %d of run %s: %s",
-            identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
-LOG.error("{}", refusal.sentence());
+    refusal =
+        new Objection(
+            reason,
+            String.format(
+                "Keeper %s does not unblind round %d of run %s: %s",
+                identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
+    LOG.error("{}", refusal.sentence());
   }
 
   private UpdateRecords unblinding(
@@ -357,11 +367,13 @@ LOG.error("{}", refusal.sentence());
     due = null;
     if (memory != null && round > memory.round() && refusal == null) {
       refusal =
-          new Objection(AbsenceReason.KEYS, String.format(
-              "The memory of keeper %s is older than run %s: it is from a backup, or another"
-                  + " process has answered for it. Start a new run.",
-              identity.name(), run.id()));
-LOG.error("{}", refusal.sentence());
+          new Objection(
+              AbsenceReason.KEYS,
+              String.format(
+                  "The memory of keeper %s is older than run %s: it is from a backup, or another"
+                      + " process has answered for it. Start a new run.",
+                  identity.name(), run.id()));
+      LOG.error("{}", refusal.sentence());
     }
   }
 

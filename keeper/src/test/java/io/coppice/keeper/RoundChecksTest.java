@@ -1,9 +1,9 @@
 package io.coppice.keeper;
 
-import io.coppice.run.privacy.Agreements;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
@@ -70,7 +70,9 @@ class RoundChecksTest {
   private String refusal(RunDefinition run, Map<String, ByteBuffer> known) {
     ContributorsNamed named =
         new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
-    return new RoundChecks(run, Agreements.to(known)::knows).refusal(named, submissions, START).orElse("");
+    return new RoundChecks(run, Agreements.to(known)::knows)
+        .refusal(named, submissions, START)
+        .orElse("");
   }
 
   @Test

@@ -1,12 +1,11 @@
 package io.coppice.pruning;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.run.ledger.RunState;
-import java.util.function.Supplier;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.Log;
@@ -26,6 +25,7 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,10 +44,14 @@ final class CentralEvaluator extends RunWorker {
   private final Set<Integer> evaluated = new HashSet<>();
   private final Patience patience;
   private Evaluator evaluator;
-private Dataset test;
+  private Dataset test;
 
   CentralEvaluator(
-      Log log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders, Supplier<Dataset> source) {
+      Log log,
+      RunDefinition run,
+      PruningMetrics metrics,
+      Semaphore historyReaders,
+      Supplier<Dataset> source) {
     super(log, run, metrics, historyReaders);
     this.source = source;
     this.patience = new Patience(run);
@@ -60,22 +64,22 @@ private Dataset test;
 
   @Override
   void work() {
-readWhatWasEvaluated();
-RunState state = log.state(run);
-if (state.isOver() && (state.closedRounds() == 0 || evaluated.contains(state.lastRound()))) {
-return; // its test data may be gone
-}
-try {
-test = run.fit(source.get());
-} catch (DataFormatException e) {
-if (state.isOver()) {
-return; // nobody waits for the data to be corrected
-}
-throw e;
-}
-try (Evaluator open = new Evaluator(run.architecture(), run.loss())) {
-evaluator = open;
-super.work();
+    readWhatWasEvaluated();
+    RunState state = log.state(run);
+    if (state.isOver() && (state.closedRounds() == 0 || evaluated.contains(state.lastRound()))) {
+      return; // its test data may be gone
+    }
+    try {
+      test = run.fit(source.get());
+    } catch (DataFormatException e) {
+      if (state.isOver()) {
+        return; // nobody waits for the data to be corrected
+      }
+      throw e;
+    }
+    try (Evaluator open = new Evaluator(run.architecture(), run.loss())) {
+      evaluator = open;
+      super.work();
     }
   }
 
@@ -118,7 +122,8 @@ super.work();
   }
 
   private void evaluateIfDue(int round) {
-    boolean isLast = round >= 0 && follower.state().isOver() && round == follower.state().lastRound();
+    boolean isLast =
+        round >= 0 && follower.state().isOver() && round == follower.state().lastRound();
     if (!(isLast || run.isEvaluated(round)) || isStopped() || !evaluated.add(round)) {
       return;
     }

@@ -37,7 +37,9 @@ public final class PruningProgram extends Program {
 
   @Override
   protected PruningService start(Log log, MeterRegistry meters) {
-    PruningService service = new PruningService(log, Optional.ofNullable(instanceId), PruningService.TestData.always(test), meters);
+    PruningService service =
+        new PruningService(
+            log, Optional.ofNullable(instanceId), PruningService.TestData.always(test), meters);
     service.start();
     return service;
   }

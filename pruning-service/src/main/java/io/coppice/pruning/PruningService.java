@@ -41,17 +41,17 @@ public final class PruningService extends RunService {
   private static final int SESSION_TIMEOUT_MILLIS = 10_000;
 
   /** Held-out data for runs that are evaluated centrally. */
-public interface TestData {
-/** Reads those of a run; empty if this instance does not evaluate it. */
-Optional<Supplier<Dataset>> of(RunDefinition run);
+  public interface TestData {
+    /** Reads those of a run; empty if this instance does not evaluate it. */
+    Optional<Supplier<Dataset>> of(RunDefinition run);
 
-/** The same data, or none, for all runs. */
-static TestData always(Optional<Dataset> test) {
-return run -> test.map(data -> () -> data);
-}
-}
+    /** The same data, or none, for all runs. */
+    static TestData always(Optional<Dataset> test) {
+      return run -> test.map(data -> () -> data);
+    }
+  }
 
-private final Optional<String> instanceId;
+  private final Optional<String> instanceId;
   private final TestData testData;
   private final PruningMetrics metrics;
   private final Semaphore historyReaders = new Semaphore(RunWorker.HISTORY_READERS, true);
@@ -90,7 +90,7 @@ private final Optional<String> instanceId;
     workers.add(
         worker("publisher-", run, () -> new RunPublisher(log, run, metrics, historyReaders)));
     Optional<Supplier<Dataset>> testSet = testData.of(run);
-if (testSet.isPresent()
+    if (testSet.isPresent()
         && run.isComputable()
         && run.definition().getEvaluation().getMode() == EvaluationMode.CENTRAL) {
       workers.add(

@@ -32,7 +32,7 @@ public record Coalition(Path directory, URI address) {
 
   private static final String ADDRESS = "address";
   private static final String TEST_DATA = "test-data";
-private static final String KEY = "relay.p12";
+  private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
   private static final String EVALUATOR_HEAD =
       """
@@ -57,9 +57,9 @@ private static final String KEY = "relay.p12";
 
   public static Optional<Coalition> find(Path directory) {
     return text(directory.resolve(ADDRESS)).map(name -> new Coalition(directory, URI.create(name)));
-}
+  }
 
-private static Optional<String> text(Path file) {
+  private static Optional<String> text(Path file) {
     if (!Files.exists(file)) {
       return Optional.empty();
     }
@@ -157,16 +157,18 @@ private static Optional<String> text(Path file) {
   }
 
   /** The operator's data on which the models of a run are tested; empty if there are none. */
-public Optional<Path> testData(String runId) {
-return text(directory.resolve(TEST_DATA).resolve(runId)).map(Path::of);
-}
+  public Optional<Path> testData(String runId) {
+    return text(directory.resolve(TEST_DATA).resolve(runId)).map(Path::of);
+  }
 
-/** Tells {@code coppice host} where to find the test data of a run. */
-public void testOn(String runId, Path data) throws IOException {
-WholeFile.write(Files.createDirectories(directory.resolve(TEST_DATA)).resolve(runId), file -> Files.writeString(file, data.toAbsolutePath() + "\n"));
-}
+  /** Tells {@code coppice host} where to find the test data of a run. */
+  public void testOn(String runId, Path data) throws IOException {
+    WholeFile.write(
+        Files.createDirectories(directory.resolve(TEST_DATA)).resolve(runId),
+        file -> Files.writeString(file, data.toAbsolutePath() + "\n"));
+  }
 
-public Partners partners() {
+  public Partners partners() {
     return new Partners(
         directory.resolve("partners"), address.toString(), directory.resolve(EVALUATOR_KEY));
   }

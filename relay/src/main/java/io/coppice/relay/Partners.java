@@ -159,7 +159,11 @@ public final class Partners {
     Partner partner =
         find(agent.getPartner())
             .orElseThrow(
-                () -> Refusal.of(403, "Partner %s is not invited, or no longer: ask the operator.", agent.getPartner()));
+                () ->
+                    Refusal.of(
+                        403,
+                        "Partner %s is not invited, or no longer: ask the operator.",
+                        agent.getPartner()));
     if (!Signatures.isSigned(
         Invitation.redeemed(address, line),
         ByteBuffer.wrap(Base64.getDecoder().decode(signature)),

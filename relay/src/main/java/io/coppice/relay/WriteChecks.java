@@ -1,6 +1,5 @@
 package io.coppice.relay;
 
-import io.coppice.schemas.AgentPresent;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -8,6 +7,7 @@ import io.coppice.run.log.Place;
 import io.coppice.run.relay.Wire.Written;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentJoined;
+import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruningProgress;
@@ -152,7 +152,7 @@ final class WriteChecks {
               : Partners.EVALUATOR;
       case AgentAbsent absent -> absent.getAgentId();
       case AgentPresent present -> present.getAgentId();
-default -> "the operator"; // no partner can have this name
+      default -> "the operator"; // no partner can have this name
     };
   }
 

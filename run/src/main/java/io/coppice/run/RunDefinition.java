@@ -171,13 +171,13 @@ public record RunDefinition(
   }
 
   /** The partners of a private run; none in an open run. */
-public Set<Partner> partners() {
-return isPrivate() ? Set.copyOf(definition.getPrivacy().getPartners()) : Set.of();
-}
+  public Set<Partner> partners() {
+    return isPrivate() ? Set.copyOf(definition.getPrivacy().getPartners()) : Set.of();
+  }
 
-/** The key of a partner of a private run. */
-public Optional<ByteBuffer> partnerKey(String partner) {
-return definition.getPrivacy().getPartners().stream()
+  /** The key of a partner of a private run. */
+  public Optional<ByteBuffer> partnerKey(String partner) {
+    return definition.getPrivacy().getPartners().stream()
         .filter(known -> known.getName().equals(partner))
         .map(Partner::getPublicKey)
         .findFirst();

@@ -1,7 +1,7 @@
 package io.coppice.schemas;
 
-import java.util.List;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
@@ -64,9 +64,9 @@ public enum Topic {
   }
 
   /** Nearly all bytes of a run. Archiving deletes them; its ledger, masks and last model stay. */
-public static final List<Topic> ARCHIVED = List.of(UPDATES, AGGREGATES, IMPORTANCE, MODELS);
+  public static final List<Topic> ARCHIVED = List.of(UPDATES, AGGREGATES, IMPORTANCE, MODELS);
 
-/** Large enough for masks of large models: one bit per weight. */
+  /** Large enough for masks of large models: one bit per weight. */
   public static final int MAX_RECORD_BYTES = 16 << 20;
 
   /** Large enough for small models. Every cluster must allow it. */

@@ -41,7 +41,8 @@ public final class ClusterOptions extends BrokerOptions {
   private String topicPrefix;
 
   /** A request to the brokers. */
-@FunctionalInterface public interface Question<T> {
+  @FunctionalInterface
+  public interface Question<T> {
     T ask(Admin admin) throws ExecutionException, InterruptedException;
   }
 
@@ -125,18 +126,18 @@ public final class ClusterOptions extends BrokerOptions {
   }
 
   /** Refuses a partner, who reaches the log through a relay. */
-public void checkOperator() {
+  public void checkOperator() {
     if (isRelayed()) {
       throw UserError.badInput(
           "--bootstrap %s is a relay. Only the operator can do this, next to the brokers.",
           brokers());
     }
-    }
+  }
 
-/** Asks the brokers, and turns every failure into a sentence. */
-public <T> T ask(Question<T> question) throws InterruptedException {
-checkOperator();
-Map<String, Object> settings = config().kafka();
+  /** Asks the brokers, and turns every failure into a sentence. */
+  public <T> T ask(Question<T> question) throws InterruptedException {
+    checkOperator();
+    Map<String, Object> settings = config().kafka();
     settings.putIfAbsent("default.api.timeout.ms", ANSWER_MILLIS);
     requireListener();
     try (Admin admin = Admin.create(settings)) {

@@ -1,7 +1,7 @@
 package io.coppice.service;
 
-import io.coppice.run.ledger.RunState;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
@@ -36,8 +36,8 @@ public abstract class RunService implements Service {
   private final Supervised<Supervised.Work> finder;
   private final Map<String, List<Supervised<?>>> workers = new ConcurrentSkipListMap<>();
 
-/** Null until {@link #wasFinished} has read the ledgers. */
-private Set<String> finished;
+  /** Null until {@link #wasFinished} has read the ledgers. */
+  private Set<String> finished;
 
   /**
    * @param name such as keeper: of threads, and in the names of metrics
@@ -71,7 +71,11 @@ private Set<String> finished;
   /** Whether a run had ended when the service found its first one. After years, most have. */
   protected final boolean wasFinished(RunDefinition run) {
     if (finished == null) {
-      finished = log.states(log.runs()).stream().filter(RunState::isOver).map(state -> state.run().id()).collect(Collectors.toSet());
+      finished =
+          log.states(log.runs()).stream()
+              .filter(RunState::isOver)
+              .map(state -> state.run().id())
+              .collect(Collectors.toSet());
     }
     return finished.contains(run.id());
   }
@@ -93,8 +97,9 @@ private Set<String> finished;
 
   protected final void work(String run, List<Supervised<?>> started) {
     // Workers that are done still hold their models.
-workers.replaceAll((id, old) -> old.stream().filter(one -> one.isAlive() || one.fault().isPresent()).toList());
-workers.put(run, started);
+    workers.replaceAll(
+        (id, old) -> old.stream().filter(one -> one.isAlive() || one.fault().isPresent()).toList());
+    workers.put(run, started);
     started.forEach(Supervised::start);
   }
 

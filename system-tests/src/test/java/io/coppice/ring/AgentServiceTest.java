@@ -1,6 +1,5 @@
 package io.coppice.ring;
 
-import io.coppice.schemas.RunAction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentData;
@@ -13,6 +12,7 @@ import io.coppice.agent.SharedDevice;
 import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Participation;
+import io.coppice.schemas.RunAction;
 import io.coppice.testing.Definitions;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -51,7 +51,10 @@ class AgentServiceTest {
   @Test
   void noRunWaitsForAnother() throws Exception {
     // It waits for a second agent, who never comes.
-    RunDefinition stuck = ring.define(TestRuns.small("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null)).build());
+    RunDefinition stuck =
+        ring.define(
+            TestRuns.small("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+                .build());
     try (AgentService agent = agent(List.of())) {
       agent.start();
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
@@ -70,15 +73,15 @@ class AgentServiceTest {
       ring.finish(first);
       ring.finish(second);
     }
-try (AgentService restarted = agent(List.of())) {
-restarted.start();
-await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND));
-define("third");
-// It does not look at the runs that have ended.
-await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND, "third", Phase.FINISHED));
-ring.kafka().command(stuck.id(), RunAction.FINISH, "", "");
-await(restarted, Map.of("stuck", Phase.FINISHED, "third", Phase.FINISHED));
-}
+    try (AgentService restarted = agent(List.of())) {
+      restarted.start();
+      await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND));
+      define("third");
+      // It does not look at the runs that have ended.
+      await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND, "third", Phase.FINISHED));
+      ring.kafka().command(stuck.id(), RunAction.FINISH, "", "");
+      await(restarted, Map.of("stuck", Phase.FINISHED, "third", Phase.FINISHED));
+    }
   }
 
   @Test

@@ -150,7 +150,9 @@ final class LocalRing extends Ring {
   }
 
   void startPruning() {
-    pruning = new PruningService(kafka, Optional.empty(), PruningService.TestData.always(Optional.of(test)), meters);
+    pruning =
+        new PruningService(
+            kafka, Optional.empty(), PruningService.TestData.always(Optional.of(test)), meters);
     pruning.start();
   }
 

@@ -95,11 +95,11 @@ final class Machine implements AutoCloseable {
     }
 
     /** From now on the command has no terminal, like a service. */
-void detach() throws IOException {
-process.getOutputStream().close();
-}
+    void detach() throws IOException {
+      process.getOutputStream().close();
+    }
 
-void await(String text) {
+    void await(String text) {
       Await.until(
           this + " prints '" + text + "'",
           () -> {

@@ -93,7 +93,7 @@ class OwnDataTest {
       String... classes)
       throws IOException {
     AgentData data = AgentData.of(table(id, header, classes));
-AgentRunner runner =
+    AgentRunner runner =
         new AgentRunner(
             ring.kafka(),
             run,

@@ -1,10 +1,9 @@
 package io.coppice.ring;
 
-import io.coppice.audit.Owner;
-import io.coppice.run.privacy.Agreements;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.aggregator.AggregatorConfig;
+import io.coppice.audit.Owner;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
@@ -13,6 +12,7 @@ import io.coppice.keeper.KeeperService;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
@@ -93,7 +93,11 @@ abstract class Ring implements AutoCloseable {
   void startKeeper(Partners partners, String partner, Path directory) {
     try {
       KeeperIdentity owner =
-          new KeeperIdentity(partner, partners.key(partner), new Owner(Consent.TRIAL, Agreements.to(partners.known())), true);
+          new KeeperIdentity(
+              partner,
+              partners.key(partner),
+              new Owner(Consent.TRIAL, Agreements.to(partners.known())),
+              true);
       KeeperService keeper =
           new KeeperService(
               wayOf(partner),

@@ -1,12 +1,10 @@
 package io.coppice.ring;
 
-import java.util.stream.Stream;
-import io.coppice.console.CommandRun;
-import java.util.LinkedHashMap;
-import io.coppice.run.user.CoppiceVersion;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.console.CommandRun;
 import io.coppice.ring.Machine.Command;
+import io.coppice.run.user.CoppiceVersion;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import java.io.IOException;
@@ -14,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,6 +20,7 @@ import java.util.Random;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The stories of docs/coalitions.md and docs/years.md, with everybody's mishaps. The hospitals' only way out is a
- * proxy.
+ * The stories of docs/coalitions.md and docs/years.md, with everybody's mishaps. The hospitals'
+ * only way out is a proxy.
  */
 @Tag("slow")
 class TwelveMonthsTest {
@@ -49,13 +49,12 @@ class TwelveMonthsTest {
   private Machine north;
   private Machine east;
   private Machine west;
-private Machine south;
-private String head;
-private List<String> rows;
+  private Machine south;
+  private String head;
+  private List<String> rows;
 
-
-/** The running {@code coppice join} of each hospital. */
-private final Map<Machine, Command> joins = new LinkedHashMap<>();
+  /** The running {@code coppice join} of each hospital. */
+  private final Map<Machine, Command> joins = new LinkedHashMap<>();
 
   @BeforeEach
   void open() throws IOException {
@@ -68,15 +67,16 @@ private final Map<Machine, Command> joins = new LinkedHashMap<>();
     west = hospital("west");
 
     south = hospital("south");
-rows = Files.readAllLines(PATIENTS);
-head = rows.removeFirst();
-Collections.shuffle(rows, new Random(1));
-write(operator.file("test.csv"), head, rows.subList(0, 80));
-write(north.file("patients.csv"), head, rows.subList(80, 130));
-write(east.file("patients.csv"), head.replace("mean texture", "remarks"), rows.subList(200, 320));
-write(west.file("patients.csv"), head, rows.subList(320, 450));
-write(south.file("patients.csv"), head, rows.subList(450, rows.size()));
-}
+    rows = Files.readAllLines(PATIENTS);
+    head = rows.removeFirst();
+    Collections.shuffle(rows, new Random(1));
+    write(operator.file("test.csv"), head, rows.subList(0, 80));
+    write(north.file("patients.csv"), head, rows.subList(80, 130));
+    write(
+        east.file("patients.csv"), head.replace("mean texture", "remarks"), rows.subList(200, 320));
+    write(west.file("patients.csv"), head, rows.subList(320, 450));
+    write(south.file("patients.csv"), head, rows.subList(450, rows.size()));
+  }
 
   private Machine hospital(String name) throws IOException {
     String way = "http://clinic:secret@localhost:" + proxy.port();
@@ -96,182 +96,209 @@ write(south.file("patients.csv"), head, rows.subList(450, rows.size()));
   }
 
   /** The words are the same, the hospital agrees, and it does not trust the operator's weights. */
-private void join(Machine hospital) throws IOException {
-String invitation = hospital.file("").getFileName() + ".invitation";
-Files.copy(operator.file(invitation), hospital.file(invitation));
-joins.put(hospital, hospital.start("join", invitation, "--data", "patients.csv"));
-joins.get(hospital).answer("yes", "yes", "");
-}
+  private void join(Machine hospital) throws IOException {
+    String invitation = hospital.file("").getFileName() + ".invitation";
+    Files.copy(operator.file(invitation), hospital.file(invitation));
+    joins.put(hospital, hospital.start("join", invitation, "--data", "patients.csv"));
+    joins.get(hospital).answer("yes", "yes", "");
+  }
 
-/** Boots a machine whose service starts again. Nobody is there to answer. */
-private void reboot(Machine hospital) throws IOException {
-joins.get(hospital).kill();
-joins.put(hospital, hospital.start("join"));
-joins.get(hospital).detach();
-}
+  /** Boots a machine whose service starts again. Nobody is there to answer. */
+  private void reboot(Machine hospital) throws IOException {
+    joins.get(hospital).kill();
+    joins.put(hospital, hospital.start("join"));
+    joins.get(hospital).detach();
+  }
 
-/** A command of the operator. In this process, it takes a fraction of the time. */
-private CommandRun attempt(String words, Object... more) {
-return CommandRun.of(Stream.of(Stream.of(words.split(" ")), Stream.of(more), Stream.of("--command-config", operator.file("coalition/cluster.properties"))).flatMap(part -> part).map(Object::toString).toArray(String[]::new));
-}
+  /** A command of the operator. In this process, it takes a fraction of the time. */
+  private CommandRun attempt(String words, Object... more) {
+    return CommandRun.of(
+        Stream.of(
+                Stream.of(words.split(" ")),
+                Stream.of(more),
+                Stream.of("--command-config", operator.file("coalition/cluster.properties")))
+            .flatMap(part -> part)
+            .map(Object::toString)
+            .toArray(String[]::new));
+  }
 
-private String command(String words, Object... more) {
-CommandRun result = attempt(words, more);
-assertThat(result.exitCode()).as(result.toString()).isZero();
-return result.out();
-}
+  private String command(String words, Object... more) {
+    CommandRun result = attempt(words, more);
+    assertThat(result.exitCode()).as(result.toString()).isZero();
+    return result.out();
+  }
 
-private String start(String options) {
-return command("run start " + options, "--coalition", operator.file("coalition"));
-}
+  private String start(String options) {
+    return command("run start " + options, "--coalition", operator.file("coalition"));
+  }
 
-private void awaitStatus(String run, String text) {
-Await.until("the status of " + run + " says '" + text + "'", () -> {
-Await.pause(Duration.ofMillis(300));
-return command("run status", run).contains(text);
-}, () -> command("run status", run) + joins.values().stream().map(Command::output).toList());
-}
+  private void awaitStatus(String run, String text) {
+    Await.until(
+        "the status of " + run + " says '" + text + "'",
+        () -> {
+          Await.pause(Duration.ofMillis(300));
+          return command("run status", run).contains(text);
+        },
+        () -> command("run status", run) + joins.values().stream().map(Command::output).toList());
+  }
 
-private void awaitEnd(String run) {
-awaitStatus(run, "Run " + run + " is finished");
-Await.until(run + " verifies", () -> attempt("audit verify", run).exitCode() == 0, () -> attempt("audit verify", run).toString()); // its last mask may come later
-}
+  private void awaitEnd(String run) {
+    awaitStatus(run, "Run " + run + " is finished");
+    Await.until(
+        run + " verifies",
+        () -> attempt("audit verify", run).exitCode() == 0,
+        () -> attempt("audit verify", run).toString()); // its last mask may come later
+  }
 
-/** What the cron job does. */
-private void month(int month) {
-start("--from last:tumours-1");
-awaitEnd("tumours-" + month);
-}
+  /** What the cron job does. */
+  private void month(int month) {
+    start("--from last:tumours-1");
+    awaitEnd("tumours-" + month);
+  }
 
-@Test
-void everyRunEndsAndVerifies() throws Exception {
-firstMonth();
-start("--from last --rounds 2");
-awaitEnd("tumours-2");
-assertThat(activeParameters("tumours-2")).isLessThanOrEqualTo(activeParameters("tumours-1"));
-awaitStatus("tumours-2", "after round 1: accuracy");
-dataChange();
-twoModelsAndARestart();
-southJoins();
-westLeaves();
-archive();
-month(12);
-joins.get(east).await("A model of your other samples alone is right on");
-assertThat(joins.get(east).output().split("A new set of partners")).as("asked twice").hasSize(3);
-assertThat(proxy.tunnels()).isGreaterThan(3);
-}
+  @Test
+  void everyRunEndsAndVerifies() throws Exception {
+    firstMonth();
+    start("--from last --rounds 2");
+    awaitEnd("tumours-2");
+    assertThat(activeParameters("tumours-2")).isLessThanOrEqualTo(activeParameters("tumours-1"));
+    awaitStatus("tumours-2", "after round 1: accuracy");
+    dataChange();
+    twoModelsAndARestart();
+    southJoins();
+    westLeaves();
+    archive();
+    month(12);
+    joins.get(east).await("A model of your other samples alone is right on");
+    assertThat(joins.get(east).output().split("A new set of partners"))
+        .as("asked twice")
+        .hasSize(3);
+    assertThat(proxy.tunnels()).isGreaterThan(3);
+  }
 
-private void firstMonth() throws Exception {
-Command host = operator.start("host", address);
-host.await("Ctrl-C ends it");
-operator.run("invite", "north", "east", "west");
-join(north);
-join(east);
-joins.get(north).await("Still missing: west.");
-join(west);
-joins.values().forEach(join -> join.await("Ready."));
-operator.run("run start --run tumours-1 --data test.csv --rounds 12 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2".split(" "));
-awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
-joins.get(east).await("mean texture");
-awaitStatus("tumours-1", "2 of 3 have joined");
-Await.until("all keepers have joined", () -> !command("run status").contains("as a keeper"), () -> command("run status"));
+  private void firstMonth() throws Exception {
+    Command host = operator.start("host", address);
+    host.await("Ctrl-C ends it");
+    operator.run("invite", "north", "east", "west");
+    join(north);
+    join(east);
+    joins.get(north).await("Still missing: west.");
+    join(west);
+    joins.values().forEach(join -> join.await("Ready."));
+    operator.run(
+        "run start --run tumours-1 --data test.csv --rounds 12 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
+            .split(" "));
+    awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
+    joins.get(east).await("mean texture");
+    awaitStatus("tumours-1", "2 of 3 have joined");
+    Await.until(
+        "all keepers have joined",
+        () -> !command("run status").contains("as a keeper"),
+        () -> command("run status"));
 
-// Without north, the open round cannot close. So the relay is killed in the middle of it.
-joins.get(north).signal("STOP");
-write(east.file("patients.csv"), head, rows.subList(200, 320));
-awaitStatus("tumours-1", "waits for   1: north");
-host.kill();
-operator.start("host", address).await("Ctrl-C ends it");
-joins.get(north).signal("CONT");
-assertThat(command("run watch tumours-1")).contains("Run tumours-1 is finished.");
-assertThat(command("run status")).contains(CoppiceVersion.read() + ": east-agent, north-agent");
+    // Without north, the open round cannot close. So the relay is killed in the middle of it.
+    joins.get(north).signal("STOP");
+    write(east.file("patients.csv"), head, rows.subList(200, 320));
+    awaitStatus("tumours-1", "waits for   1: north");
+    host.kill();
+    operator.start("host", address).await("Ctrl-C ends it");
+    joins.get(north).signal("CONT");
+    assertThat(command("run watch tumours-1")).contains("Run tumours-1 is finished.");
+    assertThat(command("run status")).contains(CoppiceVersion.read() + ": east-agent, north-agent");
 
-assertThat(north.run("result", "--data", "patients.csv", "--command-config", "north/relay.properties"))
-.contains("Run tumours-1 is verified.", "On patients.csv, only for you:", "density 0.3000");
-assertThat(north.file("tumours-1/model.onnx")).exists();
-}
+    assertThat(
+            north.run(
+                "result", "--data", "patients.csv", "--command-config", "north/relay.properties"))
+        .contains("Run tumours-1 is verified.", "On patients.csv, only for you:", "density 0.3000");
+    assertThat(north.file("tumours-1/model.onnx")).exists();
+  }
 
-private void dataChange() throws IOException {
-write(north.file("patients.csv"), head, rows.subList(80, 179));
-joins.get(north).await("uses 50 of your 99 samples");
-month(3);
-assertThat(joins.get(north).output()).contains("Run tumours-3 uses 50 of your 99 samples");
+  private void dataChange() throws IOException {
+    write(north.file("patients.csv"), head, rows.subList(80, 179));
+    joins.get(north).await("uses 50 of your 99 samples");
+    month(3);
+    assertThat(joins.get(north).output()).contains("Run tumours-3 uses 50 of your 99 samples");
 
-write(north.file("patients.csv"), head, rows.subList(80, 180));
-joins.get(north).await("of your 50 new samples");
-month(4);
-assertThat(joins.get(north).output()).doesNotContain("of your 100 samples");
+    write(north.file("patients.csv"), head, rows.subList(80, 180));
+    joins.get(north).await("of your 50 new samples");
+    month(4);
+    assertThat(joins.get(north).output()).doesNotContain("of your 100 samples");
 
-write(west.file("patients.csv"), head.replace("mean area", "remarks"), rows.subList(320, 450));
-joins.get(west).await("Your earlier data stay in use");
-month(5);
-}
+    write(west.file("patients.csv"), head.replace("mean area", "remarks"), rows.subList(320, 450));
+    joins.get(west).await("Your earlier data stay in use");
+    month(5);
+  }
 
-private void twoModelsAndARestart() throws IOException {
-joins.get(north).kill();
-start("--from last");
-start("--run simple-1 --model logistic --pruning none --rounds 2 --data " + operator.file("test.csv"));
-command("run stop tumours-6");
-reboot(north);
-awaitEnd("simple-1");
-command("run resume tumours-6");
-awaitEnd("tumours-6");
-}
+  private void twoModelsAndARestart() throws IOException {
+    joins.get(north).kill();
+    start("--from last");
+    start(
+        "--run simple-1 --model logistic --pruning none --rounds 2 --data "
+            + operator.file("test.csv"));
+    command("run stop tumours-6");
+    reboot(north);
+    awaitEnd("simple-1");
+    command("run resume tumours-6");
+    awaitEnd("tumours-6");
+  }
 
-private void southJoins() throws IOException {
-operator.run("invite", "south");
-reboot(north);
-assertThat(start("--from last:tumours-1")).contains("have not joined yet: south");
-awaitEnd("tumours-7");
+  private void southJoins() throws IOException {
+    operator.run("invite", "south");
+    reboot(north);
+    assertThat(start("--from last:tumours-1")).contains("have not joined yet: south");
+    awaitEnd("tumours-7");
 
-joins.get(north).kill();
-start("--from last:simple-1");
-join(south);
-joins.get(south).await("Ready.");
-start("--from last:tumours-1");
-reboot(north);
-awaitEnd("simple-2"); // only the run with south waits
-agree("tumours-8", "what the data of south add", east, west);
-month(9);
-}
+    joins.get(north).kill();
+    start("--from last:simple-1");
+    join(south);
+    joins.get(south).await("Ready.");
+    start("--from last:tumours-1");
+    reboot(north);
+    awaitEnd("simple-2"); // only the run with south waits
+    agree("tumours-8", "what the data of south add", east, west);
+    month(9);
+  }
 
-/** Some answer where {@code join} runs. North has a service, and answers in another terminal. */
-private void agree(String run, String question, Machine... others) throws IOException {
-for (Machine hospital : others) {
-joins.get(hospital).await(question);
-joins.get(hospital).answer("yes");
-}
-awaitStatus(run, "north does not take part: its owner has not answered");
-assertThat(command("run status", run)).contains("0 of 2 are closed");
-Command terminal = north.start("join");
-terminal.await(question);
-terminal.answer("yes");
-awaitEnd(run);
-}
+  /** Some answer where {@code join} runs. North has a service, and answers in another terminal. */
+  private void agree(String run, String question, Machine... others) throws IOException {
+    for (Machine hospital : others) {
+      joins.get(hospital).await(question);
+      joins.get(hospital).answer("yes");
+    }
+    awaitStatus(run, "north does not take part: its owner has not answered");
+    assertThat(command("run status", run)).contains("0 of 2 are closed");
+    Command terminal = north.start("join");
+    terminal.await(question);
+    terminal.answer("yes");
+    awaitEnd(run);
+  }
 
-private void westLeaves() throws IOException {
-joins.remove(west).kill();
-start("--from last:tumours-1");
-assertThat(operator.run("invite", "--withdraw", "west")).contains("'coppice run finish tumours-10'");
-command("run finish tumours-10");
-awaitEnd("tumours-10");
-assertThat(attempt("result tumours-10").err()).contains("has no model");
+  private void westLeaves() throws IOException {
+    joins.remove(west).kill();
+    start("--from last:tumours-1");
+    assertThat(operator.run("invite", "--withdraw", "west"))
+        .contains("'coppice run finish tumours-10'");
+    command("run finish tumours-10");
+    awaitEnd("tumours-10");
+    assertThat(attempt("result tumours-10").err()).contains("has no model");
 
-start("--from last:tumours-1");
-agree("tumours-11", "what the data of west add", east, south);
-}
+    start("--from last:tumours-1");
+    agree("tumours-11", "what the data of west add", east, south);
+  }
 
-private void archive() {
-Path archive = operator.file("archive");
-assertThat(attempt("run archive tumours-11 --out", archive).err()).contains("--from last");
-assertThat(command("run archive tumours-2 --out", archive)).contains("log: 0 B", "when run tumours-1 is archived");
-assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
-assertThat(attempt("audit verify tumours-2").err()).contains("is archived");
-assertThat(CommandRun.of("audit", "verify", "--bundle", archive + "/tumours-2").exitCode()).isZero();
-assertThat(command("audit verify tumours-3")).contains("not fully checked");
-}
+  private void archive() {
+    Path archive = operator.file("archive");
+    assertThat(attempt("run archive tumours-11 --out", archive).err()).contains("--from last");
+    assertThat(command("run archive tumours-2 --out", archive))
+        .contains("log: 0 B", "when run tumours-1 is archived");
+    assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
+    assertThat(attempt("audit verify tumours-2").err()).contains("is archived");
+    assertThat(CommandRun.of("audit", "verify", "--bundle", archive + "/tumours-2").exitCode())
+        .isZero();
+    assertThat(command("audit verify tumours-3")).contains("not fully checked");
+  }
 
-/** Of a run's newest mask. */
+  /** Of a run's newest mask. */
   private int activeParameters(String run) {
     String status = command("run status", run);
     Matcher active = Pattern.compile("([0-9,]+) of [0-9,]+ parameters active").matcher(status);

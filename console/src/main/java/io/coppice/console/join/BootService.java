@@ -1,13 +1,13 @@
 package io.coppice.console.join;
 
-import io.coppice.run.user.UserError;
-import java.util.stream.Stream;
-import java.nio.file.Path;
 import io.coppice.run.relay.Invitation;
-import java.util.ArrayList;
+import io.coppice.run.user.UserError;
 import java.io.IOException;
-import java.util.stream.Collectors;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Starts a partner's {@code coppice join} at boot, as the user who installs it: with systemd on
@@ -57,18 +57,32 @@ public record BootService(PartnerHome home, boolean isMac) {
   }
 
   private String target() {
-    return isMac ? "/Library/LaunchDaemons/" + name() + ".plist" : "/etc/systemd/system/" + name() + ".service";
+    return isMac
+        ? "/Library/LaunchDaemons/" + name() + ".plist"
+        : "/etc/systemd/system/" + name() + ".service";
   }
 
   /** The service's file. Data and proxy are in the partner's directory, so it has no password. */
   String text(Path invitation) {
     String user = System.getProperty("user.name");
-    Stream<String> words = Stream.of("/usr/bin/env", "JAVA_HOME=" + System.getProperty("java.home"), "LC_ALL=" + (isMac ? "en_US.UTF-8" : "C.UTF-8"),
-        "COPPICE_JAVA_OPTS=" + System.getenv().getOrDefault("COPPICE_JAVA_OPTS", ""),
-        System.getProperty("coppice.launcher", "coppice"), "join", invitation.toAbsolutePath().toString(), "--dir=" + directory());
+    Stream<String> words =
+        Stream.of(
+            "/usr/bin/env",
+            "JAVA_HOME=" + System.getProperty("java.home"),
+            "LC_ALL=" + (isMac ? "en_US.UTF-8" : "C.UTF-8"),
+            "COPPICE_JAVA_OPTS=" + System.getenv().getOrDefault("COPPICE_JAVA_OPTS", ""),
+            System.getProperty("coppice.launcher", "coppice"),
+            "join",
+            invitation.toAbsolutePath().toString(),
+            "--dir=" + directory());
     return isMac
-        ? PLIST.formatted(xml(name()), xml(user), words.map(BootService::xml).collect(Collectors.joining()), xml(directory() + "/service.log"))
-        : UNIT.formatted(home.partner(), user, words.map(BootService::quoted).collect(Collectors.joining(" ")));
+        ? PLIST.formatted(
+            xml(name()),
+            xml(user),
+            words.map(BootService::xml).collect(Collectors.joining()),
+            xml(directory() + "/service.log"))
+        : UNIT.formatted(
+            home.partner(), user, words.map(BootService::quoted).collect(Collectors.joining(" ")));
   }
 
   private static String xml(String text) {

@@ -1,27 +1,29 @@
 package io.coppice.console.join;
 
-import java.util.Map;
-import io.coppice.learning.data.DataFormatException;
-import java.util.LinkedHashMap;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.learning.data.Feature;
-import java.util.Collections;
-import io.coppice.learning.data.Dataset;
-import java.util.stream.Collectors;
-import java.security.SecureRandom;
-import java.util.BitSet;
-import io.coppice.run.settings.SumRules;
-import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import java.util.stream.Stream;
-import java.util.HashMap;
-import java.nio.ByteBuffer;
+
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
-import java.util.stream.IntStream;
-import java.util.ArrayList;
-import java.util.HexFormat;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.run.settings.SumRules;
+import io.coppice.schemas.ContentDigest;
+import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.nio.ByteBuffer;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Chooses the samples for private runs, so that no difference of sums shows a person. Any two
@@ -62,17 +64,32 @@ final class Lots {
   Lots(PartnerHome home, Dataset data) {
     this.home = home;
     List<String> lines = home.lines(FILE);
-    this.columns = lines.isEmpty() ? columns(data) : Stream.of(lines.getFirst().split(" ")).skip(1).map(name -> URLDecoder.decode(name, UTF_8)).toList();
+    this.columns =
+        lines.isEmpty()
+            ? columns(data)
+            : Stream.of(lines.getFirst().split(" "))
+                .skip(1)
+                .map(name -> URLDecoder.decode(name, UTF_8))
+                .toList();
     try {
       lines.stream().skip(1).map(line -> line.split(" ")).forEach(this::read);
       ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
       Map<Long, Integer> copies = new HashMap<>();
       for (int i = 0; i < data.size(); i++) {
         long content = data.content(i, columns);
-        present.put(data.position(i), number(hash(secret, content, copies.merge(content, 1, Integer::sum)), hash(secret, data.person(i))));
+        present.put(
+            data.position(i),
+            number(
+                hash(secret, content, copies.merge(content, 1, Integer::sum)),
+                hash(secret, data.person(i))));
       }
     } catch (DataFormatException | IndexOutOfBoundsException e) {
-      throw new DataFormatException(e, "These data cannot be compared with those of earlier runs (%s); delete %s if at least %d people have changed.", e.getMessage(), home.file(FILE), LOT);
+      throw new DataFormatException(
+          e,
+          "These data cannot be compared with those of earlier runs (%s); delete %s if at least %d people have changed.",
+          e.getMessage(),
+          home.file(FILE),
+          LOT);
     }
   }
 
@@ -82,7 +99,8 @@ final class Lots {
       return data.features();
     }
     DataSpec spec = data.labelled().spec();
-    return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream()).toList();
+    return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream())
+        .toList();
   }
 
   private static String hash(Object... values) {
@@ -112,7 +130,10 @@ final class Lots {
   }
 
   private Dataset part(Dataset data, IntPredicate which) {
-    return data.subset(IntStream.range(0, data.size()).filter(i -> which.test(present.get(data.position(i)))).toArray());
+    return data.subset(
+        IntStream.range(0, data.size())
+            .filter(i -> which.test(present.get(data.position(i))))
+            .toArray());
   }
 
   private BitSet numbers(Dataset data) {
@@ -137,7 +158,9 @@ final class Lots {
         return part(wanted, earlier::get);
       }
     }
-    List<List<Integer>> people = new ArrayList<>(chosen.stream().boxed().collect(Collectors.groupingBy(persons::get)).values());
+    List<List<Integer>> people =
+        new ArrayList<>(
+            chosen.stream().boxed().collect(Collectors.groupingBy(persons::get)).values());
     Collections.shuffle(people, new SecureRandom());
     while (!isAllowed(chosen) && !people.isEmpty()) {
       people.removeLast().forEach(chosen::clear);
@@ -146,7 +169,8 @@ final class Lots {
   }
 
   private boolean isAllowed(BitSet selection) {
-    return used.contains(selection) || used.stream().allMatch(earlier -> differ(earlier, selection, LOT));
+    return used.contains(selection)
+        || used.stream().allMatch(earlier -> differ(earlier, selection, LOT));
   }
 
   private boolean differ(BitSet one, BitSet other, int people) {
@@ -160,13 +184,21 @@ final class Lots {
     BitSet selection = numbers(chosen);
     if (!used.contains(selection)) {
       used.add(selection);
-      String head = columns.stream().map(name -> URLEncoder.encode(name, UTF_8)).collect(Collectors.joining(" ", "columns ", ""));
-      home.write(FILE, "Which samples private runs have used. Without it, sums could show a new person.", Stream.concat(Stream.of(head), numbers.keySet().stream().map(this::line)));
+      String head =
+          columns.stream()
+              .map(name -> URLEncoder.encode(name, UTF_8))
+              .collect(Collectors.joining(" ", "columns ", ""));
+      home.write(
+          FILE,
+          "Which samples private runs have used. Without it, sums could show a new person.",
+          Stream.concat(Stream.of(head), numbers.keySet().stream().map(this::line)));
     }
   }
 
   private String line(String hash) {
     int sample = numbers.get(hash);
-    return used.stream().map(one -> one.get(sample) ? "1" : "0").collect(Collectors.joining("", hash + " " + persons.get(sample) + " ", ""));
+    return used.stream()
+        .map(one -> one.get(sample) ? "1" : "0")
+        .collect(Collectors.joining("", hash + " " + persons.get(sample) + " ", ""));
   }
 }

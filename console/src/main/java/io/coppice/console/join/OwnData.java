@@ -1,24 +1,24 @@
 package io.coppice.console.join;
 
-import io.coppice.run.privacy.Consent;
-import java.nio.file.Path;
-import io.coppice.run.RunDefinition;
-import io.coppice.learning.data.Datasets;
-import io.coppice.learning.data.DataFormatException;
-import java.util.Optional;
-import io.coppice.learning.data.Dataset;
-import java.io.UncheckedIOException;
-import io.coppice.run.user.Figures;
-import io.coppice.run.settings.SumRules;
-import java.nio.file.FileVisitOption;
-import java.time.Duration;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
-import java.nio.file.Files;
 import io.coppice.agent.AgentData;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Split;
 import io.coppice.learning.random.SplitMix64;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.SumRules;
+import io.coppice.run.user.Figures;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileVisitOption;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** A partner's file or directory. It is read again when it has changed. */
 public final class OwnData {
@@ -49,7 +49,9 @@ public final class OwnData {
     this.path = path;
     long start = System.nanoTime();
     stampRead = stamp();
-    interval = Duration.ofNanos(Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
+    interval =
+        Duration.ofNanos(
+            Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
     newest = read(say);
   }
 
@@ -61,10 +63,13 @@ public final class OwnData {
   /** A hash of the names, sizes and times of all files. */
   private long stamp() {
     Path own = home.directory().toAbsolutePath().normalize();
-Path all = path.toAbsolutePath().normalize();
-try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
-      return files.filter(file -> all.startsWith(own) || !file.startsWith(own))
-          .map(Path::toFile).mapToLong(file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified())).sum();
+    Path all = path.toAbsolutePath().normalize();
+    try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
+      return files
+          .filter(file -> all.startsWith(own) || !file.startsWith(own))
+          .map(Path::toFile)
+          .mapToLong(file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
+          .sum();
     } catch (IOException | UncheckedIOException e) {
       return 0; // the reader says what is wrong
     }
@@ -74,10 +79,18 @@ try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
     Dataset data = Datasets.open(path, Split.TRAIN);
     Dataset usable = data.hasClasses() ? data.labelled() : data;
     if (usable.people() < LEAST) {
-      throw new DataFormatException("%s has %d samples of different people; a private run needs at least %d, or the sum could show them.", path, usable.people(), LEAST);
+      throw new DataFormatException(
+          "%s has %d samples of different people; a private run needs at least %d, or the sum could show them.",
+          path, usable.people(), LEAST);
     }
     Dataset chosen = new Lots(home, data).choose(usable);
-    say.accept(path + ": " + Figures.count(data.size(), "sample") + (data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column")));
+    say.accept(
+        path
+            + ": "
+            + Figures.count(data.size(), "sample")
+            + (data.features().isEmpty()
+                ? ""
+                : " with " + Figures.count(data.channels(), "column")));
     data.notes().forEach(say);
     tellWaiting("The next run", chosen, usable, say);
     return data;
@@ -85,7 +98,9 @@ try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
 
   private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
     if (chosen.size() < all.size()) {
-      say.accept("%s uses %d of your %d samples. The others wait: at least %d people must change at once, or sums could show one.".formatted(run, chosen.size(), all.size(), LEAST));
+      say.accept(
+          "%s uses %d of your %d samples. The others wait: at least %d people must change at once, or sums could show one."
+              .formatted(run, chosen.size(), all.size(), LEAST));
     }
   }
 
@@ -128,18 +143,20 @@ try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
       say.accept("Run " + run.id() + " uses your earlier data: " + fault.get());
     }
     Dataset data = fallsBack ? earlier : newest;
-    return new AgentData(data, Optional.empty(), Optional.empty(), fitted -> choose(run, data, fitted, say));
+    return new AgentData(
+        data, Optional.empty(), Optional.empty(), fitted -> choose(run, data, fitted, say));
   }
 
   private static Optional<String> fault(RunDefinition run, Dataset data) {
     try {
       return Consent.scalingFault(run.fit(data), run.definition());
-    } catch (DataFormatException | IllegalArgumentException e) {
+    } catch (IllegalArgumentException e) {
       return Optional.of(e.getMessage());
     }
   }
 
-  private synchronized Dataset choose(RunDefinition run, Dataset data, Dataset fitted, Consumer<String> say) {
+  private synchronized Dataset choose(
+      RunDefinition run, Dataset data, Dataset fitted, Consumer<String> say) {
     Lots lots = new Lots(home, data);
     Dataset chosen = lots.choose(fitted);
     tellWaiting("Run " + run.id(), chosen, fitted, say);

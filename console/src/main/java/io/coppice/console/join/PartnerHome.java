@@ -1,9 +1,5 @@
 package io.coppice.console.join;
 
-import java.nio.file.NoSuchFileException;
-import java.util.stream.Stream;
-import java.util.stream.Collectors;
-import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.relay.Partners;
@@ -13,28 +9,27 @@ import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
-import io.coppice.schemas.Signatures;
 import io.coppice.schemas.WholeFile;
 import io.coppice.schemas.keys.KeyFile;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.KeyPair;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** What a partner keeps on its own machine: its key, whom it knows, and what it has agreed to. */
 public record PartnerHome(String partner, Path directory) {
 
   private static final String PROPERTIES = "relay.properties";
   private static final String PROXY = "relay.proxy=";
-private static final String DATA = "data-path";
+  private static final String DATA = "data-path";
 
-/** The question whether to take part at all. */
-static final String CONSENT = "consent";
+  /** The question whether to take part at all. */
+  static final String CONSENT = "consent";
 
   /** The question whether runs may bring networks of their own. */
   public static final String ANY_NETWORK = "any-network";
@@ -49,10 +44,10 @@ static final String CONSENT = "consent";
    * Takes the directory for this process.
    *
    * @return empty if another one has it
- */
-public Optional<LockFile> lock() {
-try {
-return LockFile.take(directory.resolve("lock"));
+   */
+  public Optional<LockFile> lock() {
+    try {
+      return LockFile.take(directory.resolve("lock"));
     } catch (IOException e) {
       throw cannotWrite(e);
     }
@@ -72,41 +67,50 @@ return LockFile.take(directory.resolve("lock"));
   }
 
   /**
- * How this partner reaches the relay.
- *
- * @param proxy empty for the same as last time; {@code none} for that of the environment
- */
-public Membership member(Invitation invitation, Optional<String> proxy) {
-Optional<String> last = lines(PROPERTIES).stream().filter(line -> line.startsWith(PROXY)).map(line -> line.substring(PROXY.length())).findAny();
-return new Membership(invitation.address(), partner, keyFile(), invitation.certificate(), proxy.or(() -> last).filter(url -> !url.equals("none")));
-}
+   * How this partner reaches the relay.
+   *
+   * @param proxy empty for the same as last time; {@code none} for that of the environment
+   */
+  public Membership member(Invitation invitation, Optional<String> proxy) {
+    Optional<String> last =
+        lines(PROPERTIES).stream()
+            .filter(line -> line.startsWith(PROXY))
+            .map(line -> line.substring(PROXY.length()))
+            .findAny();
+    return new Membership(
+        invitation.address(),
+        partner,
+        keyFile(),
+        invitation.certificate(),
+        proxy.or(() -> last).filter(url -> !url.equals("none")));
+  }
 
-/** Reaches the log: redeems the invitation with the first call, and renews the voucher later. */
-public Log connect(Invitation invitation, Membership member) {
-invitation.redeem(member, Partners.agentOf(partner, key()));
-write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
-return Log.of(member.cluster());
-}
+  /** Reaches the log: redeems the invitation with the first call, and renews the voucher later. */
+  public Log connect(Invitation invitation, Membership member) {
+    invitation.redeem(member, Partners.agentOf(partner, key()));
+    write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
+    return Log.of(member.cluster());
+  }
 
-/** Where the partner's data were last time. */
-public Optional<Path> data() {
-return lines(DATA).stream().findFirst().map(Path::of);
-}
+  /** Where the partner's data were last time. */
+  public Optional<Path> data() {
+    return lines(DATA).stream().findFirst().map(Path::of);
+  }
 
-public void remember(Path data) {
-write(DATA, data.toAbsolutePath().normalize() + "\n");
-}
+  public void remember(Path data) {
+    write(DATA, data.toAbsolutePath().normalize() + "\n");
+  }
 
-/** What the partner has answered to a question; empty if it was never asked. */
-Optional<Boolean> answer(String question) {
-return lines(question).stream().findFirst().map(line -> line.startsWith("yes"));
-}
+  /** What the partner has answered to a question; empty if it was never asked. */
+  Optional<Boolean> answer(String question) {
+    return lines(question).stream().findFirst().map(line -> line.startsWith("yes"));
+  }
 
-public boolean hasConsented() {
-return answer(CONSENT).orElse(false);
-}
+  public boolean hasConsented() {
+    return answer(CONSENT).orElse(false);
+  }
 
-/** What the partner agrees to in a run's definition. */
+  /** What the partner agrees to in a run's definition. */
   Consent consent() {
     return answer(ANY_NETWORK).orElse(false) ? Consent.TRIAL : Consent.ANY;
   }
@@ -129,21 +133,25 @@ return answer(CONSENT).orElse(false);
   }
 
   /** The lines of a file without comments; none if it is missing. */
-public List<String> lines(String name) {
-try {
-return Files.readAllLines(file(name)).stream().filter(line -> !line.isBlank() && !line.startsWith("#")).toList();
-} catch (NoSuchFileException e) {
-return List.of();
-} catch (IOException e) {
-throw UserError.badInput(e, "%s cannot be read: %s.", file(name), e.getMessage());
-}
-}
+  public List<String> lines(String name) {
+    try {
+      return Files.readAllLines(file(name)).stream()
+          .filter(line -> !line.isBlank() && !line.startsWith("#"))
+          .toList();
+    } catch (NoSuchFileException e) {
+      return List.of();
+    } catch (IOException e) {
+      throw UserError.badInput(e, "%s cannot be read: %s.", file(name), e.getMessage());
+    }
+  }
 
-void write(String name, String comment, Stream<?> lines) {
-write(name, lines.map(String::valueOf).collect(Collectors.joining("\n", "# " + comment + "\n", "\n")));
-}
+  void write(String name, String comment, Stream<?> lines) {
+    write(
+        name,
+        lines.map(String::valueOf).collect(Collectors.joining("\n", "# " + comment + "\n", "\n")));
+  }
 
-void write(String name, String text) {
+  void write(String name, String text) {
     try {
       WholeFile.writeSecret(file(name), text.getBytes(UTF_8));
     } catch (IOException e) {

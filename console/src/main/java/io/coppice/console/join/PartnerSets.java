@@ -1,18 +1,18 @@
 package io.coppice.console.join;
 
-import java.util.Map;
-import java.util.Set;
-import io.coppice.schemas.Partner;
-import java.util.TreeMap;
 import io.coppice.run.privacy.Agreements;
-import java.util.stream.Stream;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
-import java.util.Comparator;
 import java.nio.file.Files;
-import java.util.Optional;
-import java.util.stream.Collectors;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * What a partner has answered about sets of partners. The file is read each time, because a
@@ -33,7 +33,10 @@ record PartnerSets(PartnerHome home) implements Agreements {
 
     @Override
     public String toString() {
-      return partners.stream().sorted(Comparator.comparing(Partner::getName)).map(partner -> line(partner).replace(' ', ':')).collect(Collectors.joining(" ", word + " ", ""));
+      return partners.stream()
+          .sorted(Comparator.comparing(Partner::getName))
+          .map(partner -> line(partner).replace(' ', ':'))
+          .collect(Collectors.joining(" ", word + " ", ""));
     }
   }
 
@@ -42,11 +45,17 @@ record PartnerSets(PartnerHome home) implements Agreements {
     if (!Files.exists(home.file(FILE)) && home.hasConsented()) { // from an earlier version
       return List.of(new Answer(YES, partners(home.lines(NEWEST_KEYS).stream())));
     }
-    return home.lines(FILE).stream().map(line -> line.split(" ")).map(words -> new Answer(words[0], partners(Stream.of(words).skip(1)))).toList();
+    return home.lines(FILE).stream()
+        .map(line -> line.split(" "))
+        .map(words -> new Answer(words[0], partners(Stream.of(words).skip(1))))
+        .toList();
   }
 
   private Set<Partner> partners(Stream<String> texts) {
-    return texts.map(text -> TrustedKeysFile.parse(home.file(FILE) + ": ", text.replace(':', ' '))).map(key -> new Partner(key.getAgentId(), key.getPublicKey())).collect(Collectors.toSet());
+    return texts
+        .map(text -> TrustedKeysFile.parse(home.file(FILE) + ": ", text.replace(':', ' ')))
+        .map(key -> new Partner(key.getAgentId(), key.getPublicKey()))
+        .collect(Collectors.toSet());
   }
 
   private static String line(Partner partner) {
@@ -54,19 +63,28 @@ record PartnerSets(PartnerHome home) implements Agreements {
   }
 
   void add(String word, Set<Partner> partners) {
-    home.write(FILE, "Your answers about sets of partners. For each set, the last one counts.", Stream.concat(answers().stream(), Stream.of(new Answer(word, partners))));
+    home.write(
+        FILE,
+        "Your answers about sets of partners. For each set, the last one counts.",
+        Stream.concat(answers().stream(), Stream.of(new Answer(word, partners))));
     Map<String, String> newest = new TreeMap<>();
     known().forEach(partner -> newest.put(partner.getName(), line(partner)));
-    home.write(NEWEST_KEYS, "Partners whose keys were compared by phone.", newest.values().stream());
+    home.write(
+        NEWEST_KEYS, "Partners whose keys were compared by phone.", newest.values().stream());
   }
 
   private Stream<Partner> known() {
-    return answers().stream().filter(answer -> answer.word.equals(YES) || answer.word.equals(KNOWN)).flatMap(answer -> answer.partners.stream());
+    return answers().stream()
+        .filter(answer -> answer.word.equals(YES) || answer.word.equals(KNOWN))
+        .flatMap(answer -> answer.partners.stream());
   }
 
   /** The sets that the partner has agreed to, oldest first. */
   List<Set<Partner>> agreed() {
-    return answers().stream().filter(answer -> answer.word.equals(YES)).map(Answer::partners).toList();
+    return answers().stream()
+        .filter(answer -> answer.word.equals(YES))
+        .map(Answer::partners)
+        .toList();
   }
 
   @Override
@@ -76,6 +94,9 @@ record PartnerSets(PartnerHome home) implements Agreements {
 
   @Override
   public Optional<Boolean> toRun(Set<Partner> partners) {
-    return answers().reversed().stream().filter(answer -> answer.partners.equals(partners) && !answer.word.equals(KNOWN)).findFirst().map(answer -> answer.word.equals(YES));
+    return answers().reversed().stream()
+        .filter(answer -> answer.partners.equals(partners) && !answer.word.equals(KNOWN))
+        .findFirst()
+        .map(answer -> answer.word.equals(YES));
   }
 }

@@ -1,192 +1,233 @@
 package io.coppice.console.join;
 
-import java.util.Set;
-import io.coppice.schemas.Signatures;
-import java.util.Collections;
 import io.coppice.run.RunDefinition;
-import java.util.stream.Collectors;
-import java.util.TreeSet;
 import io.coppice.run.ledger.RunState;
-import java.util.stream.Stream;
-import java.util.HashSet;
-import java.time.Duration;
-import io.coppice.schemas.Partner;
-import io.coppice.schemas.Contributor;
-import io.coppice.run.privacy.Agreements;
-import java.util.function.Predicate;
-import io.coppice.run.settings.Settings;
-import java.util.Optional;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.relay.KeyWords;
 import io.coppice.run.relay.RelayTransport;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.TrustedKey;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
-import io.coppice.service.StopSignal;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintWriter;
-import java.nio.ByteBuffer;
 import java.nio.charset.Charset;
-import java.util.ArrayList;
-import java.util.Collection;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Asks a partner what only people can know, and remembers the answers. */
 public final class Questions {
 
-  
-
   private final PartnerHome home;
   private final PartnerSets sets;
-private final Log log;
-private final PrintWriter out;
+  private final Log log;
+  private final PrintWriter out;
   private final BufferedReader in =
       new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()));
 
   /** A "no" counts until the next start. */
-private final Set<Set<Partner>> asked = new HashSet<>();
+  private final Set<Set<Partner>> asked = new HashSet<>();
 
-public Questions(PartnerHome home, Log log, PrintWriter out) {
-this.home = home;
-this.sets = new PartnerSets(home);
-this.log = log;
-this.out = out;
-}
+  public Questions(PartnerHome home, Log log, PrintWriter out) {
+    this.home = home;
+    this.sets = new PartnerSets(home);
+    this.log = log;
+    this.out = out;
+  }
 
-/** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
-public void askFirst() throws InterruptedException {
-if (!home.hasConsented()) {
-Set<Partner> partners = awaitPartners();
-Set<Partner> former = showWords(partners);
-if (!isYes("\nDid you hear the same words from everybody?")) {
-throw UserError.failed("Then somebody may be listening, or pretend to be a partner: tell the operator. Nothing was sent.");
-}
-askConsent(partners);
-agree(partners, former);
-home.remember(PartnerHome.CONSENT, true);
-}
-askAboutNetworks();
-}
+  /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
+  public void askFirst() throws InterruptedException {
+    if (!home.hasConsented()) {
+      Set<Partner> partners = awaitPartners();
+      Set<Partner> former = showWords(partners);
+      if (!isYes("\nDid you hear the same words from everybody?")) {
+        throw UserError.failed(
+            "Then somebody may be listening, or pretend to be a partner: tell the operator. Nothing was sent.");
+      }
+      askConsent(partners);
+      agree(partners, former);
+      home.remember(PartnerHome.CONSENT, true);
+    }
+    askAboutNetworks();
+  }
 
-private Set<Partner> awaitPartners() throws InterruptedException {
-for (List<String> told = List.of(); ; Thread.sleep(Duration.ofSeconds(1))) {
-List<String> invited = invited();
-List<RunDefinition> own = log.runs().stream().filter(run -> isOwn(run.partners())).toList();
-Optional<Set<Partner>> found = Stream.concat(needed(own), joined(invited).stream()).findFirst();
-if (found.isPresent()) {
-return found.get();
-}
-if (!invited.equals(told)) {
-told = invited;
-List<String> missing = invited.stream().filter(line -> !line.contains(" ")).toList();
-out.printf("Not everybody has joined. Still missing: %s. Waiting ...%n", missing.isEmpty() ? "further invitations" : String.join(", ", missing));
-}
-}
-}
+  private Set<Partner> awaitPartners() throws InterruptedException {
+    for (List<String> told = List.of(); ; Thread.sleep(Duration.ofSeconds(1))) {
+      List<String> invited = invited();
+      List<RunDefinition> own = log.runs().stream().filter(run -> isOwn(run.partners())).toList();
+      Optional<Set<Partner>> found =
+          Stream.concat(needed(own), joined(invited).stream()).findFirst();
+      if (found.isPresent()) {
+        return found.get();
+      }
+      if (!invited.equals(told)) {
+        told = invited;
+        List<String> missing = invited.stream().filter(line -> !line.contains(" ")).toList();
+        out.printf(
+            "Not everybody has joined. Still missing: %s. Waiting ...%n",
+            missing.isEmpty() ? "further invitations" : String.join(", ", missing));
+      }
+    }
+  }
 
-/** A line for each partner. Those who have not joined have only a name. */
-List<String> invited() {
-return RelayTransport.of(log.cluster()).partners().lines().toList();
-}
+  /** A line for each partner. Those who have not joined have only a name. */
+  List<String> invited() {
+    return RelayTransport.of(log.cluster()).partners().lines().toList();
+  }
 
-/** The coalition, if everybody has joined. */
-private Optional<Set<Partner>> joined(List<String> invited) {
-return Optional.of(invited.stream().filter(line -> line.contains(" ")).map(line -> TrustedKeysFile.parse("", line)).map(agent -> new Partner(agent.getPartner(), agent.getPublicKey())).collect(Collectors.toSet()))
-.filter(all -> all.size() >= Math.max(invited.size(), Settings.LEAST_PARTNERS));
-}
+  /** The coalition, if everybody has joined. */
+  private Optional<Set<Partner>> joined(List<String> invited) {
+    return Optional.of(
+            invited.stream()
+                .filter(line -> line.contains(" "))
+                .map(line -> TrustedKeysFile.parse("", line))
+                .map(agent -> new Partner(agent.getPartner(), agent.getPublicKey()))
+                .collect(Collectors.toSet()))
+        .filter(all -> all.size() >= Math.max(invited.size(), Settings.LEAST_PARTNERS));
+  }
 
-private boolean isOwn(Set<Partner> partners) {
-return partners.contains(new Partner(home.partner(), Signatures.encode(home.key().getPublic())));
-}
+  private boolean isOwn(Set<Partner> partners) {
+    return partners.contains(
+        new Partner(home.partner(), Signatures.encode(home.key().getPublic())));
+  }
 
-/** The partners of unfinished runs, or of their sums that wait for keepers. */
-private Stream<Set<Partner>> needed(List<RunDefinition> runs) {
-return log.states(runs).stream().filter(state -> !state.isOver() && isOwn(state.run().partners())).flatMap(state -> Stream.concat(Stream.of(state.run().partners()), summed(state).stream()));
-}
+  /** The partners of unfinished runs, or of their sums that wait for keepers. */
+  private Stream<Set<Partner>> needed(List<RunDefinition> runs) {
+    return log.states(runs).stream()
+        .filter(state -> !state.isOver() && isOwn(state.run().partners()))
+        .flatMap(state -> Stream.concat(Stream.of(state.run().partners()), summed(state).stream()));
+  }
 
-private static Optional<Set<Partner>> summed(RunState state) {
-RunDefinition run = state.run();
-return state.named().map(named -> run.partnersOf(named.getContributors().stream().map(Contributor::getAgentId).toList()))
-.map(names -> run.partners().stream().filter(partner -> names.contains(partner.getName())).collect(Collectors.toSet()));
-}
+  private static Optional<Set<Partner>> summed(RunState state) {
+    RunDefinition run = state.run();
+    return state
+        .named()
+        .map(
+            named ->
+                run.partnersOf(
+                    named.getContributors().stream().map(Contributor::getAgentId).toList()))
+        .map(
+            names ->
+                run.partners().stream()
+                    .filter(partner -> names.contains(partner.getName()))
+                    .collect(Collectors.toSet()));
+  }
 
-/**
- * Asks about the sets of partners that these runs wait for, and about newcomers.
- *
- * @return whether there was a question
- */
-public boolean askAbout(List<RunDefinition> runs) {
-// A newcomer calls before its first run, so the others need its words now.
-Optional<Set<Partner>> grown = joined(invited()).filter(all -> !all.stream().allMatch(sets::knows));
-List<Set<Partner>> open = Stream.concat(needed(runs), grown.stream()).filter(partners -> !sets.toRun(partners).orElse(false) && !asked.contains(partners)).distinct().toList();
-open.forEach(this::ask);
-return !open.isEmpty();
-}
+  /**
+   * Asks about the sets of partners that these runs wait for, and about newcomers.
+   *
+   * @return whether there was a question
+   */
+  public boolean askAbout(List<RunDefinition> runs) {
+    // A newcomer calls before its first run, so the others need its words now.
+    Optional<Set<Partner>> grown =
+        joined(invited()).filter(all -> !all.stream().allMatch(sets::knows));
+    List<Set<Partner>> open =
+        Stream.concat(needed(runs), grown.stream())
+            .filter(partners -> !sets.toRun(partners).orElse(false) && !asked.contains(partners))
+            .distinct()
+            .toList();
+    open.forEach(this::ask);
+    return !open.isEmpty();
+  }
 
-private void ask(Set<Partner> partners) {
-out.printf("%nA new set of partners: %s.%n", Agreements.names(partners));
-sets.agreed().stream().map(before -> Agreements.names(Stream.concat(before.stream(), partners.stream()).filter(one -> before.contains(one) != partners.contains(one)).toList()))
-.filter(names -> !names.isEmpty())
-.forEach(names -> out.printf("Comparing its sums with earlier ones shows what the data of %s add.%n", names));
-boolean areKnown = partners.stream().allMatch(sets::knows);
-Set<Partner> former = areKnown ? Set.of() : showWords(partners);
-asked.add(partners);
-Optional<Boolean> answer = answer(areKnown ? "Do you agree to train with this set?" : "\nDid you hear the same words, and do you agree to train with this set?");
-if (answer.isEmpty()) {
-out.printf("%nThe question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
-} else if (answer.get()) {
-agree(partners, former);
-out.println("Agreed.");
-} else if (!sets.toRun(partners).orElse(false)) { // unless another terminal was faster
-sets.add(PartnerSets.NO, partners);
-out.println("You stay out of their runs. To be asked again, run 'coppice join' once more.");
-}
-}
-
-private void agree(Set<Partner> partners, Set<Partner> former) {
-if (!former.stream().allMatch(sets::knows)) {
-sets.add(PartnerSets.KNOWN, former);
-}
-sets.add(PartnerSets.YES, partners);
-}
-
-/** Everybody who has trained a model with one of these partners. */
-private Set<Partner> trained(Set<Partner> partners) {
-return log.states(log.runs()).stream().filter(state -> state.closedRounds() > 0).map(state -> state.run().partners()).filter(earlier -> !Collections.disjoint(earlier, partners)).flatMap(Set::stream).collect(Collectors.toCollection(HashSet::new));
-}
-
-/**
- * The operator could invent partners, so people compare new keys by phone.
- *
- * @return former partners, whose models later runs may continue
- */
-private Set<Partner> showWords(Set<Partner> partners) {
-Set<Partner> former = trained(partners);
-former.removeAll(partners);
-out.println("\nCall the other partners. Each one reads out the words next to its own name:\n");
-showWords(partners, partner -> isOwn(Set.of(partner)));
-if (!former.isEmpty()) {
-out.println("\nThese have left. A partner who knew them reads out their words:\n");
-showWords(former, sets::knows);
-}
-return former;
-}
-
-private void showWords(Set<Partner> partners, Predicate<Partner> isReadHere) {
-int width = partners.stream().mapToInt(partner -> partner.getName().length()).max().orElse(1);
-for (Partner one : new TreeSet<>(partners)) {
-out.printf("  %-" + width + "s  %s%s%n", one.getName(), KeyWords.of(one.getName(), one.getPublicKey()), isReadHere.test(one) ? "   <- you read these" : "");
-}
-}
-
-private void askConsent(Set<Partner> partners) {
+  private void ask(Set<Partner> partners) {
+    out.printf("%nA new set of partners: %s.%n", Agreements.names(partners));
+    sets.agreed().stream()
+        .map(
+            before ->
+                Agreements.names(
+                    Stream.concat(before.stream(), partners.stream())
+                        .filter(one -> before.contains(one) != partners.contains(one))
+                        .toList()))
+        .filter(names -> !names.isEmpty())
+        .forEach(
+            names ->
+                out.printf(
+                    "Comparing its sums with earlier ones shows what the data of %s add.%n",
+                    names));
+    boolean areKnown = partners.stream().allMatch(sets::knows);
+    Set<Partner> former = areKnown ? Set.of() : showWords(partners);
+    asked.add(partners);
+    Optional<Boolean> answer =
+        answer(
+            areKnown
+                ? "Do you agree to train with this set?"
+                : "\nDid you hear the same words, and do you agree to train with this set?");
+    if (answer.isEmpty()) {
       out.printf(
-          """
+          "%nThe question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
+    } else if (answer.get()) {
+      agree(partners, former);
+      out.println("Agreed.");
+    } else if (!sets.toRun(partners).orElse(false)) { // unless another terminal was faster
+      sets.add(PartnerSets.NO, partners);
+      out.println("You stay out of their runs. To be asked again, run 'coppice join' once more.");
+    }
+  }
+
+  private void agree(Set<Partner> partners, Set<Partner> former) {
+    if (!former.stream().allMatch(sets::knows)) {
+      sets.add(PartnerSets.KNOWN, former);
+    }
+    sets.add(PartnerSets.YES, partners);
+  }
+
+  /** Everybody who has trained a model with one of these partners. */
+  private Set<Partner> trained(Set<Partner> partners) {
+    return log.states(log.runs()).stream()
+        .filter(state -> state.closedRounds() > 0)
+        .map(state -> state.run().partners())
+        .filter(earlier -> !Collections.disjoint(earlier, partners))
+        .flatMap(Set::stream)
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+
+  /**
+   * The operator could invent partners, so people compare new keys by phone.
+   *
+   * @return former partners, whose models later runs may continue
+   */
+  private Set<Partner> showWords(Set<Partner> partners) {
+    Set<Partner> former = trained(partners);
+    former.removeAll(partners);
+    out.println("\nCall the other partners. Each one reads out the words next to its own name:\n");
+    showWords(partners, partner -> isOwn(Set.of(partner)));
+    if (!former.isEmpty()) {
+      out.println("\nThese have left. A partner who knew them reads out their words:\n");
+      showWords(former, sets::knows);
+    }
+    return former;
+  }
+
+  private void showWords(Set<Partner> partners, Predicate<Partner> isReadHere) {
+    int width = partners.stream().mapToInt(partner -> partner.getName().length()).max().orElse(1);
+    for (Partner one : new TreeSet<>(partners)) {
+      out.printf(
+          "  %-" + width + "s  %s%s%n",
+          one.getName(),
+          KeyWords.of(one.getName(), one.getPublicKey()),
+          isReadHere.test(one) ? "   <- you read these" : "");
+    }
+  }
+
+  private void askConsent(Set<Partner> partners) {
+    out.printf(
+        """
 
           What you agree to:
             who    %s train one model together.
@@ -197,13 +238,13 @@ private void askConsent(Set<Partner> partners) {
             risk   If you join later than others, or leave, sums with and without you can be compared.
                    That shows what your data add on average, such as the share of each class.
           """,
-          Agreements.names(partners));
-      if (!isYes("Do you agree?")) {
-        throw UserError.failed("Without your consent, nothing happens.");
-      }
-      }
+        Agreements.names(partners));
+    if (!isYes("Do you agree?")) {
+      throw UserError.failed("Without your consent, nothing happens.");
+    }
+  }
 
-private void askAboutNetworks() {
+  private void askAboutNetworks() {
     if (home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
       out.println(
           """
@@ -216,20 +257,25 @@ private void askAboutNetworks() {
   }
 
   private boolean isYes(String question) {
-return answer(question).orElseThrow(() -> UserError.badInput("This question needs an answer: run 'coppice join' in a terminal once."));
-}
+    return answer(question)
+        .orElseThrow(
+            () ->
+                UserError.badInput(
+                    "This question needs an answer: run 'coppice join' in a terminal once."));
+  }
 
-/** Empty if there is nobody to ask. */
-private Optional<Boolean> answer(String question) {
-out.printf("%s [y/N] ", question);
-out.flush();
-try {
-while (System.console() != null && System.console().isTerminal() && in.ready()) {
-in.readLine(); // typed days ago, so it is no answer
-}
-return Optional.ofNullable(in.readLine()).map(line -> line.strip().toLowerCase(Locale.ROOT).startsWith("y"));
-} catch (IOException e) {
-return Optional.empty(); // the process is in the background
-}
-}
+  /** Empty if there is nobody to ask. */
+  private Optional<Boolean> answer(String question) {
+    out.printf("%s [y/N] ", question);
+    out.flush();
+    try {
+      while (System.console() != null && System.console().isTerminal() && in.ready()) {
+        in.readLine(); // typed days ago, so it is no answer
+      }
+      return Optional.ofNullable(in.readLine())
+          .map(line -> line.strip().toLowerCase(Locale.ROOT).startsWith("y"));
+    } catch (IOException e) {
+      return Optional.empty(); // the process is in the background
+    }
+  }
 }

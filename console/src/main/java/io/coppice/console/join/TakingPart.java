@@ -1,37 +1,37 @@
 package io.coppice.console.join;
 
-import java.util.Set;
-import io.coppice.agent.SharedDevice;
-import io.coppice.agent.PrivacyDemand;
-import java.util.ArrayList;
-import org.slf4j.Logger;
-import java.util.LinkedHashSet;
-import io.coppice.service.StopSignal;
-import java.time.LocalDate;
-import io.coppice.agent.DeviceLink;
-import java.util.concurrent.TimeUnit;
-import io.coppice.agent.AgentService;
-import java.util.concurrent.Executors;
-import java.util.HashSet;
-import io.coppice.agent.EdgeAgent;
-import java.time.Duration;
-import io.coppice.run.log.Log;
 import io.coppice.agent.AgentIdentity;
-import java.io.PrintWriter;
-import java.util.List;
-import io.coppice.audit.Owner;
-import org.slf4j.LoggerFactory;
-import io.coppice.keeper.KeeperService;
 import io.coppice.agent.AgentKey;
-import io.coppice.run.user.UserError;
-import io.coppice.testing.Partners;
-import java.util.function.Predicate;
-import java.util.Optional;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import io.coppice.run.relay.RelayException;
+import io.coppice.agent.AgentService;
+import io.coppice.agent.DeviceLink;
+import io.coppice.agent.EdgeAgent;
+import io.coppice.agent.PrivacyDemand;
+import io.coppice.agent.SharedDevice;
+import io.coppice.audit.Owner;
 import io.coppice.keeper.KeeperIdentity;
+import io.coppice.keeper.KeeperService;
+import io.coppice.relay.Partners;
+import io.coppice.run.log.Log;
+import io.coppice.run.relay.RelayException;
+import io.coppice.run.user.UserError;
+import io.coppice.service.StopSignal;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.time.LocalDate;
 import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A partner's agent and keeper in this process, and the chores that keep them going for years. */
 public final class TakingPart implements AutoCloseable {
@@ -43,9 +43,10 @@ public final class TakingPart implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(TakingPart.class);
 
   /** A thread for each, because one may wait for a person or the relay for days. */
-private final ScheduledExecutorService chores = Executors.newScheduledThreadPool(4, Thread.ofPlatform().daemon().factory());
+  private final ScheduledExecutorService chores =
+      Executors.newScheduledThreadPool(4, Thread.ofPlatform().daemon().factory());
 
-private final SharedDevice device = new SharedDevice(1);
+  private final SharedDevice device = new SharedDevice(1);
   private final PartnerHome home;
   private final Log log;
   private final OwnData data;
@@ -67,9 +68,27 @@ private final SharedDevice device = new SharedDevice(1);
     this.out = out;
     Owner owner = new Owner(home.consent(), new PartnerSets(home));
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
-    keeper = new KeeperService(log, new KeeperIdentity(home.partner(), home.key(), owner, true), home.keeperDirectory(), meters);
-    AgentIdentity identity = new AgentIdentity(Partners.agentOf(home.partner()), AgentKey.in(home.keyFile()), home.consent(), Optional.of(new PrivacyDemand(owner, List.of(home.partner()))));
-    agent = new AgentService(log, identity, List.of(), run -> data.of(run, this::say), device, DeviceLink.ofSpeed("100mbit"), meters);
+    keeper =
+        new KeeperService(
+            log,
+            new KeeperIdentity(home.partner(), home.key(), owner, true),
+            home.keeperDirectory(),
+            meters);
+    AgentIdentity identity =
+        new AgentIdentity(
+            Partners.agentOf(home.partner()),
+            AgentKey.in(home.keyFile()),
+            home.consent(),
+            Optional.of(new PrivacyDemand(owner, List.of(home.partner()))));
+    agent =
+        new AgentService(
+            log,
+            identity,
+            List.of(),
+            run -> data.of(run, this::say),
+            device,
+            DeviceLink.ofSpeed("100mbit"),
+            meters);
     worth = new Worth(home, log, device, this::say);
   }
 
@@ -78,9 +97,10 @@ private final SharedDevice device = new SharedDevice(1);
    *
    * @param renewal gives the relay a new voucher
    */
-  public void run(Questions questions, Runnable renewal, StopSignal stop) throws InterruptedException {
+  public void run(Questions questions, Runnable renewal, StopSignal stop)
+      throws InterruptedException {
     List<PartnerSets.Answer> answers = new PartnerSets(home).answers();
-worth.onNewSamples(data.newest());
+    worth.onNewSamples(data.newest());
     keeper.start();
     agent.start();
     every(Duration.ofHours(1), renewal);
@@ -88,7 +108,7 @@ worth.onNewSamples(data.newest());
     every(data.interval(), this::takeNewData);
     every(Duration.ofSeconds(1), worth::computeNext);
     Set<String> told = Set.of();
-    
+
     while (!stop.await(Duration.ofMillis(500))) {
       if (dismissal != null) {
         throw dismissal;
@@ -108,21 +128,24 @@ worth.onNewSamples(data.newest());
   }
 
   /** Repeats a chore. A failure is told once, until the chore succeeds again. */
-private void every(Duration pause, Runnable chore) {
-Set<String> told = new HashSet<>();
-Runnable guarded = () -> {
-try {
-chore.run();
-told.clear();
-} catch (RuntimeException | OutOfMemoryError e) {
-if (dismissal == null && told.add(UserError.sentence(e))) {
-LOG.warn("a chore has failed", e);
-say(UserError.sentence(e));
-}
-}
-};
-var _ = chores.scheduleWithFixedDelay(guarded, pause.toMillis(), pause.toMillis(), TimeUnit.MILLISECONDS);
-}
+  private void every(Duration pause, Runnable chore) {
+    Set<String> told = new HashSet<>();
+    Runnable guarded =
+        () -> {
+          try {
+            chore.run();
+            told.clear();
+          } catch (RuntimeException | OutOfMemoryError e) {
+            if (dismissal == null && told.add(UserError.sentence(e))) {
+              LOG.warn("a chore has failed", e);
+              say(UserError.sentence(e));
+            }
+          }
+        };
+    var _ =
+        chores.scheduleWithFixedDelay(
+            guarded, pause.toMillis(), pause.toMillis(), TimeUnit.MILLISECONDS);
+  }
 
   private void ask(Questions questions, Runnable renewal) {
     try {
@@ -157,7 +180,8 @@ var _ = chores.scheduleWithFixedDelay(guarded, pause.toMillis(), pause.toMillis(
     out.println(line);
     List<String> news = new ArrayList<>(home.lines(NEWS));
     news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + line);
-    home.write(NEWS, "What happened last.", news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
+    home.write(
+        NEWS, "What happened last.", news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
   }
 
   private static Optional<String> text(EdgeAgent.Phase phase) {

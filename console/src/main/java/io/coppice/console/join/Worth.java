@@ -1,38 +1,38 @@
 package io.coppice.console.join;
 
-import io.coppice.run.model.InitialModel;
-import io.coppice.run.view.RunView;
-import io.coppice.run.RunDefinition;
-import java.util.function.Function;
-import io.coppice.learning.training.LocalTrainer;
-import io.coppice.run.view.RoundProgress;
-import java.util.Queue;
-import java.util.Optional;
-import io.coppice.run.log.Log;
+import io.coppice.agent.SharedDevice;
+import io.coppice.learning.data.BatchSequence;
 import io.coppice.learning.data.Dataset;
-import java.util.stream.Collectors;
-import io.coppice.run.user.Figures;
-import java.time.Instant;
-import java.util.List;
-import io.coppice.run.user.UserError;
-import java.time.Duration;
-import java.util.function.Consumer;
-import io.coppice.run.model.RunModel;
-import java.util.Set;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.LocalTrainer;
+import io.coppice.learning.training.NumberAnswers;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.InitialModel;
+import io.coppice.run.model.RunModel;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.LocalTraining;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.HashSet;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.schemas.LocalTraining;
-import io.coppice.learning.model.Mask;
-import io.coppice.agent.SharedDevice;
-import java.util.concurrent.locks.LockSupport;
-import io.coppice.learning.training.NumberAnswers;
-import io.coppice.learning.training.Evaluation;
-import io.coppice.run.draft.Continuation;
 
 /**
  * Tells a partner what the common model is worth for it, beside a model of its own data alone. It
@@ -61,7 +61,14 @@ final class Worth {
 
   /** Plans a comparison for each run that the agent has left since the last call. */
   void onRuns(Set<String> active, Supplier<Dataset> data) {
-    trained.stream().filter(id -> !active.contains(id)).forEach(id -> due.add(() -> last(run -> run.id().equals(id), Instant.MAX).ifPresent(view -> compare(view, data.get()))));
+    trained.stream()
+        .filter(id -> !active.contains(id))
+        .forEach(
+            id ->
+                due.add(
+                    () ->
+                        last(run -> run.id().equals(id), Instant.MAX)
+                            .ifPresent(view -> compare(view, data.get()))));
     trained.clear();
     trained.addAll(active);
   }
@@ -84,7 +91,8 @@ final class Worth {
   /** The newest of some runs that has trained with this partner, and had ended at a time. */
   private Optional<RunView> last(Predicate<RunDefinition> which, Instant at) {
     return log.runs().reversed().stream()
-        .filter(run -> which.test(run) && run.isComputable() && run.keepers().contains(home.partner()))
+        .filter(
+            run -> which.test(run) && run.isComputable() && run.keepers().contains(home.partner()))
         .map(run -> RunView.of(log, List.of(run)).getFirst())
         .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())
         .filter(view -> view.finished().filter(end -> end.getFinishedAt().isBefore(at)).isPresent())
@@ -98,19 +106,43 @@ final class Worth {
     Dataset others = lots.used(fitted, true);
     if (fresh.size() > 0 && others.size() > 0) {
       RunModel model = model(view);
-      say.accept("%s is %s your %s, and %s the others.".formatted(run.id(), score(run, model.parameters(), model.mask(), fresh), Figures.count(fresh.size(), "new sample"), score(run, model.parameters(), model.mask(), others)));
-      say.accept("A model of your earlier data alone is " + alone(run, others, fresh) + " the new ones.");
+      say.accept(
+          "%s is %s your %s, and %s the others."
+              .formatted(
+                  run.id(),
+                  score(run, model.parameters(), model.mask(), fresh),
+                  Figures.count(fresh.size(), "new sample"),
+                  score(run, model.parameters(), model.mask(), others)));
+      say.accept(
+          "A model of your earlier data alone is " + alone(run, others, fresh) + " the new ones.");
     }
   }
 
   private void compare(RunView view, Dataset data) {
     RunDefinition run = view.run();
     Dataset fitted = UserError.reading("Your data do not fit " + run.id(), () -> run.fit(data));
-    Set<Long> aside = IntStream.range(0, fitted.size()).mapToObj(fitted::person).distinct().sorted().limit(Math.ceilDiv(fitted.people(), HELD_OUT)).collect(Collectors.toSet());
-    Function<Boolean, Dataset> part = isAside -> fitted.subset(IntStream.range(0, fitted.size()).filter(i -> aside.contains(fitted.person(i)) == isAside).toArray());
+    Set<Long> aside =
+        IntStream.range(0, fitted.size())
+            .mapToObj(fitted::person)
+            .distinct()
+            .sorted()
+            .limit(Math.ceilDiv(fitted.people(), HELD_OUT))
+            .collect(Collectors.toSet());
+    Function<Boolean, Dataset> part =
+        isAside ->
+            fitted.subset(
+                IntStream.range(0, fitted.size())
+                    .filter(i -> aside.contains(fitted.person(i)) == isAside)
+                    .toArray());
     Dataset test = part.apply(true);
     RunModel model = model(view);
-    say.accept("%s is %s %d of your samples, which it may have trained on. A model of your other samples alone is %s them.".formatted(run.id(), score(run, model.parameters(), model.mask(), test), test.size(), alone(run, part.apply(false), test)));
+    say.accept(
+        "%s is %s %d of your samples, which it may have trained on. A model of your other samples alone is %s them."
+            .formatted(
+                run.id(),
+                score(run, model.parameters(), model.mask(), test),
+                test.size(),
+                alone(run, part.apply(false), test)));
   }
 
   /** The same as that of {@code coppice result}. */
@@ -122,18 +154,24 @@ final class Worth {
   /** Trains the run's network without pruning, at the run's learning rates. */
   private String alone(RunDefinition run, Dataset train, Dataset test) {
     LocalTraining training = run.definition().getTraining();
-    float[] model = Continuation.from(run).isPresent() ? run.initialParameters() : InitialModel.of(log, run);
+    float[] model =
+        Continuation.from(run).isPresent() ? run.initialParameters() : InitialModel.of(log, run);
     Mask all = Mask.full(run.layout());
     int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / training.getLocalSteps());
     BatchSequence batches = new BatchSequence(train.size(), 0, home.partner());
-    try (LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), training.getBatchSize())) {
+    try (LocalTrainer trainer =
+        new LocalTrainer(run.architecture(), run.loss(), training.getBatchSize())) {
       for (int round = 0; round < rounds; round++) {
         while (!device.isIdle()) {
           LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
         }
         int[] samples = batches.indices(round, training.getLocalSteps(), training.getBatchSize());
         double rate = run.learningRate((int) ((long) round * run.lastRound() / rounds));
-        all.scatterAdd(trainer.train(train, samples, training.getLocalSteps(), model, all, rate, null).activeDelta(), model);
+        all.scatterAdd(
+            trainer
+                .train(train, samples, training.getLocalSteps(), model, all, rate, null)
+                .activeDelta(),
+            model);
       }
     }
     return score(run, model, all, test);

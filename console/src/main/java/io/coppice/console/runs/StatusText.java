@@ -77,7 +77,7 @@ public final class StatusText {
     line(
         "rounds", run.lastClosedRound() + 1 + " of " + (run.run().lastRound() + 1) + " are closed");
     names("joined", run.agents());
-status.versions().forEach((version, agents) -> line("version", version + ": " + agents));
+    status.versions().forEach((version, agents) -> line("version", version + ": " + agents));
     StatusLine.of(run).forEach(line -> line(line.label(), line.text()));
     open.ifPresent(round -> print(round, now));
     if (!run.seal().isEmpty()) {

@@ -1,36 +1,48 @@
 package io.coppice.console.join;
 
-import org.junit.jupiter.api.Test;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.io.TempDir;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import javax.xml.parsers.DocumentBuilderFactory;
-import java.io.ByteArrayInputStream;
 import java.util.stream.IntStream;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import javax.xml.parsers.DocumentBuilderFactory;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class BootServiceTest {
 
-private static final Path ODD = Path.of("/srv/R&D <1>/100% \"$HOME\"\\x");
-private final PartnerHome home = new PartnerHome("north", ODD);
+  private static final Path ODD = Path.of("/srv/R&D <1>/100% \"$HOME\"\\x");
+  private final PartnerHome home = new PartnerHome("north", ODD);
 
-@Test
-void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
-String unit = new BootService(home, false).text(ODD.resolve("invitation"));
-assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
-assumeTrue(Files.exists(Path.of("/usr/bin/systemd-analyze")));
-Path file = Files.writeString(directory.resolve("coppice.service"), unit);
-Process check = new ProcessBuilder("systemd-analyze", "verify", file.toString()).redirectErrorStream(true).start();
-assertThat(new String(check.getInputStream().readAllBytes(), UTF_8)).doesNotContain("coppice.service");
-assertThat(check.waitFor()).isZero();
-}
+  @Test
+  void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
+    String unit = new BootService(home, false).text(ODD.resolve("invitation"));
+    assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
+    assumeTrue(Files.exists(Path.of("/usr/bin/systemd-analyze")));
+    Path file = Files.writeString(directory.resolve("coppice.service"), unit);
+    Process check =
+        new ProcessBuilder("systemd-analyze", "verify", file.toString())
+            .redirectErrorStream(true)
+            .start();
+    assertThat(new String(check.getInputStream().readAllBytes(), UTF_8))
+        .doesNotContain("coppice.service");
+    assertThat(check.waitFor()).isZero();
+  }
 
-@Test
-void aParserFindsTheCommandInThePropertyList() throws Exception {
-byte[] list = new BootService(home, true).text(ODD.resolve("invitation")).getBytes(UTF_8);
-var words = DocumentBuilderFactory.newInstance().newDocumentBuilder().parse(new ByteArrayInputStream(list)).getElementsByTagName("array").item(0).getChildNodes();
-assertThat(IntStream.range(0, words.getLength()).mapToObj(i -> words.item(i).getTextContent())).endsWith("join", ODD + "/invitation", "--dir=" + ODD);
-}
+  @Test
+  void aParserFindsTheCommandInThePropertyList() throws Exception {
+    byte[] list = new BootService(home, true).text(ODD.resolve("invitation")).getBytes(UTF_8);
+    var words =
+        DocumentBuilderFactory.newInstance()
+            .newDocumentBuilder()
+            .parse(new ByteArrayInputStream(list))
+            .getElementsByTagName("array")
+            .item(0)
+            .getChildNodes();
+    assertThat(IntStream.range(0, words.getLength()).mapToObj(i -> words.item(i).getTextContent()))
+        .endsWith("join", ODD + "/invitation", "--dir=" + ODD);
+  }
 }

@@ -1,7 +1,5 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.audit.Owner;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -11,6 +9,7 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
+import io.coppice.audit.Owner;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
@@ -25,6 +24,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.privacy.LocalPartners;
 import io.coppice.run.user.UserError;
@@ -122,11 +122,7 @@ public final class Federation implements AutoCloseable {
    * @param cluster holds the log, and is closed with the services; empty if the log is elsewhere
    */
   public static Federation start(
-      Path directory,
-      Log log,
-      Sizing sizing,
-      TestData test,
-      Optional<EmbeddedCluster> cluster) {
+      Path directory, Log log, Sizing sizing, TestData test, Optional<EmbeddedCluster> cluster) {
     Federation federation = new Federation(directory, log, cluster);
     try {
       federation.startServices(sizing, test);
@@ -241,7 +237,11 @@ public final class Federation implements AutoCloseable {
           closeLater(
               new KeeperService(
                   log,
-                  new KeeperIdentity(name, key(directory, name).pair(), new Owner(Consent.TRIAL, Agreements.to(known)), true),
+                  new KeeperIdentity(
+                      name,
+                      key(directory, name).pair(),
+                      new Owner(Consent.TRIAL, Agreements.to(known)),
+                      true),
                   created(directory.resolve("keepers").resolve(name)),
                   new SimpleMeterRegistry()));
       keepers.add(keeper);
@@ -268,7 +268,7 @@ public final class Federation implements AutoCloseable {
           new AgentIdentity(id, key(directory, id), Consent.TRIAL, Optional.empty());
       AgentMetrics metrics = new AgentMetrics(meters, id, run.id());
       AgentData own = data.get(a);
-agents.add(new AgentRunner(log, run, identity, () -> own, device, link, metrics));
+      agents.add(new AgentRunner(log, run, identity, () -> own, device, link, metrics));
     }
     try {
       agents.forEach(AgentRunner::start);

@@ -3,6 +3,7 @@ package io.coppice.learning.data;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
@@ -531,6 +532,39 @@ public final class Dataset {
     return classes.stream()
         .map(name -> Moments.rounded((double) counts.getOrDefault(name, 1L) / size(), 3))
         .toList();
+  }
+
+  /** Where a sample is among all that were read. Subsets and fitted data keep it. */
+  public int position(int index) {
+    return at(index);
+  }
+
+  // PROVISIONAL, until branch data has person() and people(). Keep content(), with its hashes.
+  public long person(int sample) {
+    return content(sample, features());
+  }
+
+  public int people() {
+    return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
+  }
+
+  /**
+   * A hash of a sample as it was read: of these columns of a table, else of its values and class.
+   *
+   * @throws DataFormatException if a column is missing
+   */
+  public long content(int sample, List<String> columns) {
+    if (pixels instanceof TableSamples rows) {
+      int row = rows.starts()[at(sample)];
+      return columns.stream()
+          .map(rows.table()::column)
+          .map(c -> Float.isNaN(c.number(row)) ? c.text(row) : "" + c.number(row))
+          .toList()
+          .hashCode();
+    }
+    float[] values = new float[imageSize()];
+    copyImage(sample, values, 0);
+    return Arrays.hashCode(values) * 31L + className(sample).hashCode();
   }
 
   private int at(int index) {

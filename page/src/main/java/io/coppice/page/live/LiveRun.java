@@ -293,7 +293,9 @@ final class LiveRun {
     Attendance attendance = rounds.get(open.getRound()).attendance;
     List<String> missing =
         open.getParticipants().stream()
-            .filter(id -> numbers.containsKey(id) && attendance.fate(numbers.get(id)) == Attendance.ASKED)
+            .filter(
+                id ->
+                    numbers.containsKey(id) && attendance.fate(numbers.get(id)) == Attendance.ASKED)
             .toList();
     ObjectNode json =
         JSON.createObjectNode()
@@ -303,7 +305,8 @@ final class LiveRun {
             .put("asked", open.getParticipants().size())
             .put("quorum", run().definition().getParticipation().getQuorum())
             .put("reported", attendance.count(Attendance.REPORTED))
-            .put("unblinding", view.isUnblinding()).put("missingAgents", missing.size());
+            .put("unblinding", view.isUnblinding())
+            .put("missingAgents", missing.size());
     ArrayNode names = json.putArray("missing");
     missing.stream().limit(NAMED_AT_MOST).forEach(names::add);
     return json;

@@ -751,7 +751,8 @@ public final class RunState {
     expect(
         phase() == Phase.FINISHING && finished.getRounds() == closedRounds(),
         "rounds",
-        "The run must finish once, after %d rounds.", closedRounds());
+        "The run must finish once, after %d rounds.",
+        closedRounds());
     expectLink(finished.getPreviousDigest());
     expect(
         finished.getDigest().equals(ContentDigest.of(run.id(), finished)),
@@ -892,7 +893,8 @@ public final class RunState {
    */
   public RunFinished finishing(Instant at, ByteBuffer aggregatesDigest) {
     RunFinished finished =
-        new RunFinished(closedRounds(),
+        new RunFinished(
+            closedRounds(),
             at,
             progress.getLastDigest(),
             progress.getEventsDigest(),

@@ -1,6 +1,5 @@
 package io.coppice.run.log;
 
-import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
@@ -13,6 +12,7 @@ import java.util.Map;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndTimestamp;
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -135,21 +135,21 @@ final class KafkaSource implements RecordSource {
   }
 
   /** Skips the start of a partition if it was deleted: it held only archived runs. */
-private ConsumerRecords<String, byte[]> poll(Duration atMost) {
-try {
-return consumer.poll(atMost);
-} catch (OffsetOutOfRangeException e) {
-for (var start : consumer.beginningOffsets(e.partitions()).entrySet()) {
-if (start.getValue() <= e.offsetOutOfRangePartitions().get(start.getKey())) {
-throw e;
-}
-consumer.seek(start.getKey(), start.getValue());
-}
-return ConsumerRecords.empty();
-}
-}
+  private ConsumerRecords<String, byte[]> poll(Duration atMost) {
+    try {
+      return consumer.poll(atMost);
+    } catch (OffsetOutOfRangeException e) {
+      for (var start : consumer.beginningOffsets(e.partitions()).entrySet()) {
+        if (start.getValue() <= e.offsetOutOfRangePartitions().get(start.getKey())) {
+          throw e;
+        }
+        consumer.seek(start.getKey(), start.getValue());
+      }
+      return ConsumerRecords.empty();
+    }
+  }
 
-private void seek(Map<Place, Long> from) {
+  private void seek(Map<Place, Long> from) {
     Collection<TopicPartition> added = assign(from.keySet());
     List<TopicPartition> others = new ArrayList<>(places.keySet());
     from.forEach(

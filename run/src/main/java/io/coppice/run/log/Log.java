@@ -1,21 +1,19 @@
 package io.coppice.run.log;
 
-import org.apache.avro.specific.SpecificRecord;
-import io.coppice.schemas.RunArchived;
-import io.coppice.run.user.UserError;
-import java.util.LinkedHashMap;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.settings.Rules;
+import io.coppice.run.user.UserError;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunCommands;
 import io.coppice.schemas.Topic;
@@ -27,12 +25,14 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import org.apache.avro.specific.SpecificRecord;
 
 /** A cluster's log: finds runs and what they hold, and writes definitions and commands. */
 public record Log(ClusterConfig cluster, LogSerdes serdes) {
@@ -211,35 +211,45 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
   }
 
   /** Writes an event of the operator to the topic {@code metrics}. */
-public void tell(String runId, SpecificRecord event) {
-try (TransactionalWriter writer = writer(runId)) {
-writer.begin();
-writer.sendMetric(serdes, event);
-writer.commit();
-}
-}
+  public void tell(String runId, SpecificRecord event) {
+    try (TransactionalWriter writer = writer(runId)) {
+      writer.begin();
+      writer.sendMetric(serdes, event);
+      writer.commit();
+    }
+  }
 
-// What a run has
+  // What a run has
 
-/**
- * Checks that the log still has all evidence of a run.
- *
- * @throws UserError if the run is archived, and records were deleted
- */
-public void checkNotArchived(RunDefinition run) {
-try (RecordSource source = Transport.of(cluster).source()) {
-List<Place> first = Topic.ARCHIVED.stream().map(topic -> new Place(topic, 0)).toList();
-if (source.offsets(first, RecordSource.START).values().stream().allMatch(start -> start == 0)) {
-return;
-}
-}
-RunRecords records = new RunRecords(serdes, run, ignored -> {});
-read(run, Topic.METRICS, run.since(), entry -> {
-if (records.metric(entry).filter(metric -> metric.getEvent() instanceof RunArchived).isPresent()) {
-throw UserError.failed("Run %s is archived: ask the operator for its bundle, which 'coppice audit' reads with --bundle.", run.id());
-}
-});
-}
+  /**
+   * Checks that the log still has all evidence of a run.
+   *
+   * @throws UserError if the run is archived, and records were deleted
+   */
+  public void checkNotArchived(RunDefinition run) {
+    try (RecordSource source = Transport.of(cluster).source()) {
+      List<Place> first = Topic.ARCHIVED.stream().map(topic -> new Place(topic, 0)).toList();
+      if (source.offsets(first, RecordSource.START).values().stream()
+          .allMatch(start -> start == 0)) {
+        return;
+      }
+    }
+    RunRecords records = new RunRecords(serdes, run, ignored -> {});
+    read(
+        run,
+        Topic.METRICS,
+        run.since(),
+        entry -> {
+          if (records
+              .metric(entry)
+              .filter(metric -> metric.getEvent() instanceof RunArchived)
+              .isPresent()) {
+            throw UserError.failed(
+                "Run %s is archived: ask the operator for its bundle, which 'coppice audit' reads with --bundle.",
+                run.id());
+          }
+        });
+  }
 
   /** A run's state after the ledger that the log has now. */
   public RunState state(RunDefinition run) {
@@ -253,8 +263,14 @@ throw UserError.failed("Run %s is archived: ask the operator for its bundle, whi
     Map<String, RunRecords> records = new LinkedHashMap<>();
     runs.forEach(run -> records.put(run.id(), new RunRecords(serdes, run, ignored -> {})));
     try (LogReader reader = new LogReader(cluster)) {
-      runs.stream().mapToLong(RunDefinition::searchedSince).min().ifPresent(since -> reader.followSince(List.of(Topic.ROUNDS), since));
-      readToEnd(reader, entry -> Optional.ofNullable(records.get(entry.key())).ifPresent(run -> run.ledger(entry)));
+      runs.stream()
+          .mapToLong(RunDefinition::searchedSince)
+          .min()
+          .ifPresent(since -> reader.followSince(List.of(Topic.ROUNDS), since));
+      readToEnd(
+          reader,
+          entry ->
+              Optional.ofNullable(records.get(entry.key())).ifPresent(run -> run.ledger(entry)));
     }
     return records.values().stream().map(RunRecords::state).toList();
   }

@@ -1,9 +1,9 @@
 package io.coppice.run.log;
 
-import io.coppice.schemas.MetricEntry;
-import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
 import java.time.Duration;

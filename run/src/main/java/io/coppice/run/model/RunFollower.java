@@ -300,8 +300,8 @@ public final class RunFollower implements AutoCloseable {
         .aggregatePositions()
         .forEach(from -> aggregatePositions.add(new AggregatePosition(from)));
     long since = run.searchedSince();
-reader.followFrom(Topic.AGGREGATES, checkpoint.aggregatePositions(), since);
-if (detail == FoldDetail.DECISIONS) {
+    reader.followFrom(Topic.AGGREGATES, checkpoint.aggregatePositions(), since);
+    if (detail == FoldDetail.DECISIONS) {
       reader.followSince(List.of(Topic.IMPORTANCE), since);
       reader.followSince(List.of(Topic.SUBMISSIONS), runPartition, since);
     }

@@ -48,10 +48,10 @@ public record RunModel(int round, MaskPublished published, Mask mask, float[] pa
   public static Optional<RunModel> after(int round, Log log, RunDefinition run) {
     Optional<RunModel> found = folded(log, run, Start.NEWEST_CHECKPOINT, round);
     if (found.isEmpty() || found.get().round() <= round) {
-return found;
-}
-log.checkNotArchived(run);
-return folded(log, run, Start.INITIAL_MODEL, round);
+      return found;
+    }
+    log.checkNotArchived(run);
+    return folded(log, run, Start.INITIAL_MODEL, round);
   }
 
   private static Optional<RunModel> folded(Log log, RunDefinition run, Start start, int lastRound) {

@@ -1,11 +1,11 @@
 package io.coppice.run.privacy;
 
-import java.util.Map;
 import io.coppice.schemas.Partner;
-import java.util.Set;
 import java.nio.ByteBuffer;
 import java.util.Collection;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -39,7 +39,8 @@ public interface Agreements {
 
       @Override
       public Optional<Boolean> toRun(Set<Partner> partners) {
-        return Optional.of(partners.size() == keys.size() && partners.stream().allMatch(this::knows));
+        return Optional.of(
+            partners.size() == keys.size() && partners.stream().allMatch(this::knows));
       }
 
       @Override

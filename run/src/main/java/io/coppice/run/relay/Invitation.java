@@ -103,10 +103,13 @@ public record Invitation(
         Base64.getEncoder()
             .encodeToString(Signatures.sign(redeemed(address, line), secret).array());
     try {
-new RelayClient(member).tryAsStranger(new RelayClient.Request("POST", "/v1/partners", (line + "\n" + signature).getBytes(UTF_8)));
-} catch (RelayException e) {
-throw e.status() == RelayException.NO_ANSWER ? UserError.notYet(e, e.getMessage()) : e;
-}
+      new RelayClient(member)
+          .tryAsStranger(
+              new RelayClient.Request(
+                  "POST", "/v1/partners", (line + "\n" + signature).getBytes(UTF_8)));
+    } catch (RelayException e) {
+      throw e.status() == RelayException.NO_ANSWER ? UserError.notYet(e, e.getMessage()) : e;
+    }
   }
 
   /**

@@ -76,11 +76,16 @@ public record Membership(
   }
 
   /** The same with the proxy of this environment, for a service that starts without it. */
-public Membership withProxyInUse() {
-return new Membership(address, partner, keyFile, certificate, proxy.or(() -> Proxy.url(System.getenv(), uri().getHost())));
-}
+  public Membership withProxyInUse() {
+    return new Membership(
+        address,
+        partner,
+        keyFile,
+        certificate,
+        proxy.or(() -> Proxy.url(System.getenv(), uri().getHost())));
+  }
 
-URI uri() {
+  URI uri() {
     return URI.create(address);
   }
 

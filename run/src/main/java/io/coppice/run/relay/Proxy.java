@@ -32,11 +32,11 @@ record Proxy(String host, int port, Optional<String> credentials) {
     if (given.isPresent()) {
       return given.map(url -> parse("--proxy", url));
     }
-return url(environment, host).map(url -> parse("HTTPS_PROXY", url));
-}
+    return url(environment, host).map(url -> parse("HTTPS_PROXY", url));
+  }
 
-/** The address that the environment has for a host. */
-static Optional<String> url(Map<String, String> environment, String host) {
+  /** The address that the environment has for a host. */
+  static Optional<String> url(Map<String, String> environment, String host) {
     if (variable(environment, "NO_PROXY").filter(list -> isExcepted(host, list)).isPresent()) {
       return Optional.empty();
     }

@@ -44,7 +44,7 @@ public final class RelayClient {
   private static final Duration ANSWER = Duration.ofSeconds(30);
 
   private static final Duration CONNECTION = Duration.ofSeconds(10);
-private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
+  private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
 
   static {
     // Otherwise Java sends no password to a proxy in front of HTTPS. It reads this only once.
@@ -123,11 +123,11 @@ private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
   }
 
   /** Asks once without a login: a person is waiting. */
-void tryAsStranger(Request request) {
-accepted(answer(request, "", Duration.ZERO));
-}
+  void tryAsStranger(Request request) {
+    accepted(answer(request, "", Duration.ZERO));
+  }
 
-/** Asks without a login. */
+  /** Asks without a login. */
   public byte[] askAsStranger(String method, String path, byte[] body) {
     return accepted(answer(new Request(method, path, body), "", PATIENCE));
   }
@@ -195,8 +195,14 @@ accepted(answer(request, "", Duration.ZERO));
       }
       if (System.nanoTime() + pause.toNanos() > giveUp) {
         throw new RelayException(
-            RelayException.NO_ANSWER, failure, "The relay at %s does not answer (%s); %s.", membership.address(), why,
-proxy.map(way -> "check the proxy " + way).orElse("if your network needs a proxy, name it with 'coppice join --proxy'"));
+            RelayException.NO_ANSWER,
+            failure,
+            "The relay at %s does not answer (%s); %s.",
+            membership.address(),
+            why,
+            proxy
+                .map(way -> "check the proxy " + way)
+                .orElse("if your network needs a proxy, name it with 'coppice join --proxy'"));
       }
       sleep(pause);
       pause =

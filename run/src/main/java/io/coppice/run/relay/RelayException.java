@@ -6,9 +6,9 @@ import static io.coppice.learning.Preconditions.format;
 public final class RelayException extends RuntimeException {
 
   /** The status if nobody has answered, but somebody may later. */
-static final int NO_ANSWER = -1;
+  static final int NO_ANSWER = -1;
 
-private final int status;
+  private final int status;
 
   /**
    * @param status of the answer; 0 if there was none

@@ -1,12 +1,12 @@
 package io.coppice.run.view;
 
+import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.user.CoppiceVersion;
-import io.coppice.schemas.AgentPresent;
-import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
+import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Signatures;
 import java.nio.ByteBuffer;
@@ -35,14 +35,21 @@ public final class Absence {
    *
    * @param reason empty if it takes part
    */
-  public static void tell(TransactionalWriter writer, Log log, RunDefinition run, String name, Optional<AbsenceReason> reason, PrivateKey key) {
+  public static void tell(
+      TransactionalWriter writer,
+      Log log,
+      RunDefinition run,
+      String name,
+      Optional<AbsenceReason> reason,
+      PrivateKey key) {
     writer.sendMetric(log.serdes(), new AgentPresent(name, CoppiceVersion.read()));
     reason.ifPresent(why -> writer.sendMetric(log.serdes(), of(run, name, why, Optional.of(key))));
   }
 
   /** Whether the agent itself says so, as far as the run names its key. */
   static boolean isGenuine(RunDefinition run, AgentAbsent absent) {
-    return run.trustedKey(absent.getAgentId()).or(() -> run.isPrivate() ? run.partnerKey(absent.getAgentId()) : Optional.empty())
+    return run.trustedKey(absent.getAgentId())
+        .or(() -> run.isPrivate() ? run.partnerKey(absent.getAgentId()) : Optional.empty())
         .map(Signatures::publicKey)
         .map(key -> Signatures.isSigned(content(run, absent), absent.getSignature(), key))
         .orElse(run.definition().getTrustedKeys() == null);
@@ -66,11 +73,12 @@ public final class Absence {
           case NETWORK -> "it cannot compute this network";
           case PRIVACY -> "it takes part only in private runs with partners that it knows";
           case CONSENT -> "its owner has not agreed to this definition";
-case UNANSWERED -> "its owner has not answered yet; 'coppice join' asks about the partners";
-case DECLINED -> "its owner has not agreed to this set of partners";
-case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
-case KEYS -> "its keeper has lost its keys for this run; start a new run";
-case LOG -> "it has found a fault in the log; 'coppice audit verify' checks the log";
+          case UNANSWERED ->
+              "its owner has not answered yet; 'coppice join' asks about the partners";
+          case DECLINED -> "its owner has not agreed to this set of partners";
+          case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
+          case KEYS -> "its keeper has lost its keys for this run; start a new run";
+          case LOG -> "it has found a fault in the log; 'coppice audit verify' checks the log";
         };
   }
 }

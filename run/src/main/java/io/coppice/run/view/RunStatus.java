@@ -18,9 +18,13 @@ import java.util.TreeMap;
  * @param next what comes next, or what the operator can do, as a sentence; may be empty
  * @param versions the agents that have each version of Coppice, as a list for people
  */
-public record RunStatus(String doing, SortedMap<String, String> missing, String next, SortedMap<String, String> versions) {
+public record RunStatus(
+    String doing,
+    SortedMap<String, String> missing,
+    String next,
+    SortedMap<String, String> versions) {
 
-private static final int NAMED_AT_MOST = 12;
+  private static final int NAMED_AT_MOST = 12;
 
   /** What the run is doing, and who is missing, as one line. */
   @Override
@@ -32,8 +36,9 @@ private static final int NAMED_AT_MOST = 12;
 
   public static RunStatus of(RunView run) {
     SortedMap<String, String> versions = new TreeMap<>();
-run.versions().forEach((version, agents) -> versions.put(version, Figures.list(agents, NAMED_AT_MOST)));
-return new RunStatus(doing(run), missing(run), next(run), versions);
+    run.versions()
+        .forEach((version, agents) -> versions.put(version, Figures.list(agents, NAMED_AT_MOST)));
+    return new RunStatus(doing(run), missing(run), next(run), versions);
   }
 
   private static String doing(RunView run) {
@@ -81,12 +86,13 @@ return new RunStatus(doing(run), missing(run), next(run), versions);
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
       // A partner's agent and keeper often have the same reason.
-for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
-if (run.run().partnersOf(List.of(agent)).stream().anyMatch(partner -> missing.get(agent).equals(missing.get(partner)))) {
-missing.remove(agent);
-}
-}
-run.excluded()
+      for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
+        if (run.run().partnersOf(List.of(agent)).stream()
+            .anyMatch(partner -> missing.get(agent).equals(missing.get(partner)))) {
+          missing.remove(agent);
+        }
+      }
+      run.excluded()
           .forEach(
               (agent, event) ->
                   missing.put(
@@ -109,7 +115,7 @@ run.excluded()
       case STOPPED -> "'coppice run resume' resumes it.";
       case VOID -> "Start a new run with partners that you trust.";
       case FINISHED -> run.isArchived() ? "Its evidence is archived." : "";
-case DEFINED -> "";
+      case DEFINED -> "";
     };
   }
 

@@ -1,9 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.schemas.AgentPresent;
-import java.util.stream.Stream;
-import io.coppice.schemas.RunArchived;
-import java.util.stream.Collectors;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
@@ -21,6 +17,7 @@ import io.coppice.run.log.RunRecords;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
+import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LogKeys;
@@ -31,6 +28,7 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.Topic;
@@ -51,7 +49,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The progress of a run, from its ledger, masks and metrics. It keeps only a few figures per round
@@ -126,10 +126,10 @@ public final class RunView implements AutoCloseable {
   private final SortedMap<String, String> troubles = new TreeMap<>();
 
   /** By agent or keeper. */
-private final Map<String, String> versions = new HashMap<>();
+  private final Map<String, String> versions = new HashMap<>();
 
-private boolean isArchived;
-private RoundOpened opened;
+  private boolean isArchived;
+  private RoundOpened opened;
   private RunStopped stopped;
   private RunStopped earlyEnd;
   private RunFinished finished;
@@ -303,13 +303,13 @@ private RoundOpened opened;
         }
       }
       case AgentPresent event -> {
-absent.remove(event.getAgentId());
-if (LogKeys.isName(event.getAgentId()) && event.getVersion().matches("[ -~]{1,64}")) {
-versions.put(event.getAgentId(), event.getVersion());
-}
-}
-case RunArchived _ -> isArchived = true;
-default -> throw new IllegalStateException("unknown metric");
+        absent.remove(event.getAgentId());
+        if (LogKeys.isName(event.getAgentId()) && event.getVersion().matches("[ -~]{1,64}")) {
+          versions.put(event.getAgentId(), event.getVersion());
+        }
+      }
+      case RunArchived _ -> isArchived = true;
+      default -> throw new IllegalStateException("unknown metric");
     }
   }
 
@@ -337,9 +337,9 @@ default -> throw new IllegalStateException("unknown metric");
   public boolean isComplete() {
     int last = lastRound();
     if (finished == null || last < 0) {
-return finished != null;
-}
-return rounds.get(last).evaluated != null
+      return finished != null;
+    }
+    return rounds.get(last).evaluated != null
         && (!run.newMaskAfter(last) || masks.containsKey(last + 1));
   }
 
@@ -385,7 +385,11 @@ return rounds.get(last).evaluated != null
   /** The agents that have each version of Coppice. The oldest ones do not say theirs. */
   SortedMap<String, List<String>> versions() {
     return Stream.concat(agents().stream(), missingAgents().stream().filter(versions::containsKey))
-        .collect(Collectors.groupingBy(agent -> versions.getOrDefault(agent, "unknown"), TreeMap::new, Collectors.toList()));
+        .collect(
+            Collectors.groupingBy(
+                agent -> versions.getOrDefault(agent, "unknown"),
+                TreeMap::new,
+                Collectors.toList()));
   }
 
   /** Whether the operator has moved the run's evidence out of the log. */
