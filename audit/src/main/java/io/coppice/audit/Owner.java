@@ -26,6 +26,7 @@ public final class Owner {
 
   private final Consent consent;
   private final Agreements agreements;
+private final Map<String, RunDefinition> earlierRuns = new HashMap<>();
 
   /** What is wrong with the weights of continued runs, by id. Finding out takes a whole audit. */
   private final Map<String, Optional<String>> lineages = new HashMap<>();
@@ -39,10 +40,11 @@ public final class Owner {
     return agreements.knows(partner);
   }
 
-  /** What speaks against the partners of a private run. An answer of the owner can change it. */
-  public Optional<Objection> toPartners(RunDefinition run) {
-    return objection(run, run.partners(), agreements.toRun(run.partners()));
-  }
+  /** What speaks against a private run. An answer of the owner can change it. */
+public Optional<Objection> toRun(Log log, RunDefinition run) throws InterruptedException {
+Optional<Objection> partners = objection(run, run.partners(), agreements.toRun(run.partners()));
+return partners.isPresent() ? partners : toDefinition(log, run);
+}
 
   /** The same for the partners that have contributed to a round. */
   public Optional<Objection> toSum(RunDefinition run, Set<Partner> partners) {
@@ -62,7 +64,7 @@ public final class Owner {
   }
 
   /** What speaks against the settings and initial weights of a private run. */
-  public Optional<Objection> toDefinition(Log log, RunDefinition run) throws InterruptedException {
+  private Optional<Objection> toDefinition(Log log, RunDefinition run) throws InterruptedException {
     TrainingRun definition = run.definition();
     boolean isComputed =
         consent.definition().isEmpty()
@@ -80,7 +82,7 @@ public final class Owner {
   private synchronized Optional<String> lineageFault(Log log, RunDefinition run)
       throws InterruptedException {
     String id = run.definition().getModel().getFrom().getRun();
-    RunDefinition earlier = log.find(Optional.of(id)).orElse(null);
+    RunDefinition earlier = earlierRuns.computeIfAbsent(id, _ -> log.find(Optional.of(id)).orElse(null));
     if (earlier == null) {
       return Optional.of("Run %s continues run %s, which the log lacks.".formatted(run.id(), id));
     }

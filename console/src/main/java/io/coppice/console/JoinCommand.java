@@ -100,19 +100,20 @@ final class JoinCommand implements Callable<Integer> {
     }
     out.printf(
         "The service is running, and starts at boot. %s shows what it does.%n",
-        service.install(invitation));
+        service.install());
     return 0;
   }
 
-  private Path onlyInvitation() throws IOException {
-    try (Stream<Path> files = Files.list(Path.of(""))) {
-      List<Path> found = files.filter(file -> file.toString().endsWith(".invitation")).toList();
+  /** The copy in the directory of the only partner here. */
+private Path onlyInvitation() throws IOException {
+    try (Stream<Path> files = directory != null ? Stream.of(directory) : Files.list(Path.of(""))) {
+List<Path> found = files.map(home -> home.resolve(PartnerHome.INVITATION)).filter(Files::exists).toList();
       if (found.size() != 1) {
         throw UserError.badInput(
-            "This directory has %d invitations: name yours, as in 'coppice join clinic-a.invitation'.",
-            found.size());
+            "Name your invitation, as in 'coppice join clinic-a.invitation'.");
       }
-      return found.getFirst();
+      directory = found.getFirst().getParent();
+return found.getFirst();
     }
   }
 

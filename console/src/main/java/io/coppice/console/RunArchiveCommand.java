@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import java.util.HashSet;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleEvidence;
@@ -53,7 +54,10 @@ final class RunArchiveCommand implements Callable<Integer> {
   @Option(names = "--out", paramLabel = "DIR", defaultValue = "archive")
   private Path archive;
 
-  @ArgGroup(exclusive = false)
+  @Option(names = "--end-series")
+private boolean endsSeries;
+
+@ArgGroup(exclusive = false)
   private ClusterOptions cluster = new ClusterOptions();
 
   @Spec private CommandSpec spec;
@@ -71,11 +75,12 @@ final class RunArchiveCommand implements Callable<Integer> {
     if (view.finished().isEmpty()) {
       throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
     }
-    if (Continuation.needed(all).contains(runId)) {
-      throw UserError.failed(
-          "Partners need run %s to check the run that continues it ('--from last'); archive it when that one is finished.",
-          runId);
-    }
+    if (inUse(all).contains(runId)) {
+throw UserError.failed("Partners need run %s for '--from last'; archive it when the next run is finished.", runId);
+}
+if (!endsSeries && !view.isArchived() && Continuation.needed(all).contains(runId)) {
+throw UserError.failed("Run %s is the last of its series; add --end-series if nobody will continue it.", runId);
+}
     PrintWriter out = spec.commandLine().getOut();
     if (!Files.exists(receipt(view))) {
       export(log, view);
@@ -87,8 +92,9 @@ final class RunArchiveCommand implements Callable<Integer> {
         all.stream()
             .filter(one -> Files.exists(receipt(one)))
             .map(one -> one.run().id())
-            .collect(Collectors.toSet());
-    delete(log, archived);
+            .collect(Collectors.toCollection(HashSet::new));
+    archived.removeAll(inUse(RunView.of(log, log.runs()))); // a run may have started meanwhile
+delete(log, archived);
     out.printf(
         "Deleted from the log: %s. The brokers remove their files within minutes.%n",
         Figures.bytes(bytes));
@@ -102,7 +108,15 @@ final class RunArchiveCommand implements Callable<Integer> {
     return 0;
   }
 
-  /**
+  /** The newest run with a model, and those that unfinished runs continue. */
+private static Set<String> inUse(List<RunView> all) {
+Set<String> ids = new HashSet<>();
+Continuation.newest(all).ifPresent(view -> ids.add(view.run().id()));
+all.stream().filter(view -> view.finished().isEmpty()).forEach(view -> Continuation.from(view.run()).ifPresent(from -> ids.add(from.getRun())));
+return ids;
+}
+
+/**
    * Exists if a run's bundle was verified, wherever that is now. The log says so, too, but agents
    * could forge that record.
    */

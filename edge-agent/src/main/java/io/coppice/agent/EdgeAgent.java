@@ -280,8 +280,7 @@ public final class EdgeAgent implements Supervised.Work {
     if (identity.demand().isPresent()) {
       PrivacyDemand demand = identity.demand().get();
       refuseIf(AbsenceReason.PRIVACY, demand.refusal(run.definition()));
-      demand.owner().toPartners(run).ifPresent(EdgeAgent::refuse);
-      demand.owner().toDefinition(log, run).ifPresent(EdgeAgent::refuse);
+      demand.owner().toRun(log, run).ifPresent(EdgeAgent::refuse);
     } else {
       refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
     }

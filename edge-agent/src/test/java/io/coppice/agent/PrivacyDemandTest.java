@@ -47,11 +47,11 @@ class PrivacyDemandTest {
   }
 
   @Test
-  void norIsOneWithAnotherSetOfPartners() {
+  void norIsOneWithAnotherSetOfPartners() throws InterruptedException {
     for (String other : List.of("west", "south")) { // another key; one partner has left
       Map<String, ByteBuffer> known = partners.known();
       known.put(other, Signatures.encode(Signatures.newKeyPair().getPublic()));
-      assertThat(new Owner(Consent.ANY, Agreements.to(known)).toPartners(RunDefinition.of(run, 0)))
+      assertThat(new Owner(Consent.ANY, Agreements.to(known)).toRun(null, RunDefinition.of(run, 0)))
           .map(Owner.Objection::reason)
           .contains(AbsenceReason.DECLINED);
     }

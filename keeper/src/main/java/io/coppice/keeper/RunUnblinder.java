@@ -169,6 +169,7 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
       Absence.tell(writer, log, run, identity.name(), reason, identity.key().getPrivate());
       writer.commit();
       told = reason;
+refusal().ifPresent(LOG::warn);
     }
   }
 
@@ -211,15 +212,10 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
 
   private void join() throws InterruptedException {
     if (memory == null) {
-      question = identity.owner().toPartners(run);
-      if (question.isPresent()) {
-        return;
-      }
-      refusal = identity.owner().toDefinition(log, run).orElse(null);
+      question = identity.owner().toRun(log, run);
       Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC))
           .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
-      if (refusal != null) {
-        LOG.error("keeper {} stays away: {}", identity.name(), refusal.sentence());
+      if (objection().isPresent()) {
         return;
       }
       memory = KeeperMemory.create(file);
@@ -297,7 +293,7 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
             String.format(
                 "Keeper %s does not unblind round %d of run %s: %s",
                 identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
-    LOG.error("{}", refusal.sentence());
+    
   }
 
   private UpdateRecords unblinding(
@@ -373,7 +369,7 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
                   "The memory of keeper %s is older than run %s: it is from a backup, or another"
                       + " process has answered for it. Start a new run.",
                   identity.name(), run.id()));
-      LOG.error("{}", refusal.sentence());
+      
     }
   }
 

@@ -61,7 +61,7 @@ class TwelveMonthsTest {
     int port = new FreePorts().next();
     address = "localhost:" + port;
     proxy = new TestProxy(port, "clinic:secret");
-    operator = new Machine(directory.resolve("operator"), COPPICE, Map.of());
+    operator = new Machine(directory.resolve("operator"), COPPICE, Map.of("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1"));
     north = hospital("north");
     east = hospital("east");
     west = hospital("west");
@@ -162,7 +162,7 @@ class TwelveMonthsTest {
     start("--from last --rounds 2");
     awaitEnd("tumours-2");
     assertThat(activeParameters("tumours-2")).isLessThanOrEqualTo(activeParameters("tumours-1"));
-    awaitStatus("tumours-2", "after round 1: accuracy");
+    awaitStatus("tumours-2", "after round 1: AUC");
     dataChange();
     twoModelsAndARestart();
     southJoins();
@@ -289,7 +289,9 @@ class TwelveMonthsTest {
   private void archive() {
     Path archive = operator.file("archive");
     assertThat(attempt("run archive tumours-11 --out", archive).err()).contains("--from last");
-    assertThat(command("run archive tumours-2 --out", archive))
+    assertThat(attempt("run archive tumours-11 --end-series --out", archive).exitCode()).isOne();
+assertThat(attempt("run archive simple-2 --out", archive).err()).contains("--end-series");
+assertThat(command("run archive tumours-2 --out", archive))
         .contains("log: 0 B", "when run tumours-1 is archived");
     assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
     assertThat(attempt("audit verify tumours-2").err()).contains("is archived");

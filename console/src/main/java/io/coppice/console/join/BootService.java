@@ -63,7 +63,7 @@ public record BootService(PartnerHome home, boolean isMac) {
   }
 
   /** The service's file. Data and proxy are in the partner's directory, so it has no password. */
-  String text(Path invitation) {
+  String text() {
     String user = System.getProperty("user.name");
     Stream<String> words =
         Stream.of(
@@ -73,7 +73,7 @@ public record BootService(PartnerHome home, boolean isMac) {
             "COPPICE_JAVA_OPTS=" + System.getenv().getOrDefault("COPPICE_JAVA_OPTS", ""),
             System.getProperty("coppice.launcher", "coppice"),
             "join",
-            invitation.toAbsolutePath().toString(),
+            directory() + "/" + PartnerHome.INVITATION,
             "--dir=" + directory());
     return isMac
         ? PLIST.formatted(
@@ -95,9 +95,8 @@ public record BootService(PartnerHome home, boolean isMac) {
   }
 
   /** Installs and starts the service, and says where its output goes. */
-  public String install(Invitation invitation) throws IOException, InterruptedException {
-    invitation.write(home.file("invitation")); // people delete what they have downloaded
-    home.write("service", text(home.file("invitation")));
+  public String install() throws InterruptedException {
+home.write("service", text());
     asRoot("install", "-m", "644", directory() + "/service", target());
     if (isMac) {
       asRoot("launchctl", "bootstrap", "system", target());

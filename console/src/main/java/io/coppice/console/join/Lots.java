@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import java.util.function.Supplier;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.learning.data.DataFormatException;
@@ -38,9 +39,10 @@ import java.util.stream.Stream;
 final class Lots {
 
   private static final int LOT = SumRules.LEAST_SAMPLES;
-  private static final String FILE = "samples.txt";
+  
 
   private final PartnerHome home;
+private final String file;
 
   /** The number of each sample, by hash. */
   private final Map<String, Integer> numbers = new LinkedHashMap<>();
@@ -62,11 +64,21 @@ final class Lots {
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   Lots(PartnerHome home, Dataset data) {
-    this.home = home;
-    List<String> lines = home.lines(FILE);
+this(home, data, "samples.txt", () -> columns(data));
+}
+
+/** A second history for what runs make of the data: they may leave out classes, or use other columns. */
+Lots(PartnerHome home, Dataset data, DataSpec run) {
+this(home, data, "samples-" + hash(columns(run)) + ".txt", () -> Stream.concat(run.columns().stream().map(Feature::name), run.label().filter(data.features()::contains).stream()).toList());
+}
+
+private Lots(PartnerHome home, Dataset data, String file, Supplier<List<String>> firstColumns) {
+this.home = home;
+this.file = file;
+    List<String> lines = home.lines(file);
     this.columns =
         lines.isEmpty()
-            ? columns(data)
+            ? firstColumns.get()
             : Stream.of(lines.getFirst().split(" "))
                 .skip(1)
                 .map(name -> URLDecoder.decode(name, UTF_8))
@@ -88,19 +100,18 @@ final class Lots {
           e,
           "These data cannot be compared with those of earlier runs (%s); delete %s if at least %d people have changed.",
           e.getMessage(),
-          home.file(FILE),
+          home.file(file),
           LOT);
     }
   }
 
   /** Row numbers and the date of an export change without any news about a person. */
   private static List<String> columns(Dataset data) {
-    if (data.features().isEmpty() || !data.hasClasses()) {
-      return data.features();
-    }
-    DataSpec spec = data.labelled().spec();
-    return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream())
-        .toList();
+    return data.features().isEmpty() || !data.hasClasses() ? data.features() : columns(data.labelled().spec());
+}
+
+private static List<String> columns(DataSpec spec) {
+return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream()).sorted().toList();
   }
 
   private static String hash(Object... values) {
@@ -129,7 +140,12 @@ final class Lots {
     return part(data, sample -> used.stream().anyMatch(one -> one.get(sample)) == before);
   }
 
-  private Dataset part(Dataset data, IntPredicate which) {
+  /** The samples of fitted data that are in a selection. */
+Dataset within(Dataset fitted, Dataset selection) {
+return part(fitted, numbers(selection)::get);
+}
+
+private Dataset part(Dataset data, IntPredicate which) {
     return data.subset(
         IntStream.range(0, data.size())
             .filter(i -> which.test(present.get(data.position(i))))
@@ -189,7 +205,7 @@ final class Lots {
               .map(name -> URLEncoder.encode(name, UTF_8))
               .collect(Collectors.joining(" ", "columns ", ""));
       home.write(
-          FILE,
+          file,
           "Which samples private runs have used. Without it, sums could show a new person.",
           Stream.concat(Stream.of(head), numbers.keySet().stream().map(this::line)));
     }

@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import java.io.File;
 import io.coppice.agent.AgentData;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
@@ -30,10 +31,9 @@ public final class OwnData {
   private final Duration interval;
   private Dataset newest;
 
-  /** Whether the newest data have fitted a run. */
-  private boolean isProven;
+  
 
-  /** For runs that the newest data do not fit; null before the first change. */
+  /** Stay in use until the newest data have fitted a run; null after that. */
   private Dataset earlier;
 
   /** Of the files when they were read, and when they were looked at last. */
@@ -67,7 +67,7 @@ public final class OwnData {
     try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
       return files
           .filter(file -> all.startsWith(own) || !file.startsWith(own))
-          .map(Path::toFile)
+          .map(Path::toFile).filter(File::canRead)
           .mapToLong(file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
           .sum();
     } catch (IOException | UncheckedIOException e) {
@@ -77,8 +77,8 @@ public final class OwnData {
 
   private Dataset read(Consumer<String> say) {
     Dataset data = Datasets.open(path, Split.TRAIN);
-    Dataset usable = data.hasClasses() ? data.labelled() : data;
-    if (usable.people() < LEAST) {
+    Dataset usable = usable(data);
+    if (usable.people() < LEAST && !home.hasConsented()) {
       throw new DataFormatException(
           "%s has %d samples of different people; a private run needs at least %d, or the sum could show them.",
           path, usable.people(), LEAST);
@@ -96,7 +96,11 @@ public final class OwnData {
     return data;
   }
 
-  private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
+  private static Dataset usable(Dataset data) {
+return data.hasClasses() ? data.labelled() : data;
+}
+
+private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
     if (chosen.size() < all.size()) {
       say.accept(
           "%s uses %d of your %d samples. The others wait: at least %d people must change at once, or sums could show one."
@@ -125,9 +129,9 @@ public final class OwnData {
   }
 
   private synchronized void take(Dataset data) {
-    earlier = isProven || earlier == null ? newest : earlier;
+    earlier = earlier == null ? newest : earlier;
     newest = data;
-    isProven = false;
+    
   }
 
   synchronized Dataset newest() {
@@ -137,8 +141,8 @@ public final class OwnData {
   /** The newest data that fit a run. */
   synchronized AgentData of(RunDefinition run, Consumer<String> say) {
     Optional<String> fault = fault(run, newest);
-    isProven |= fault.isEmpty();
-    boolean fallsBack = fault.isPresent() && earlier != null && fault(run, earlier).isEmpty();
+    earlier = fault.isEmpty() ? null : earlier;
+    boolean fallsBack = earlier != null && fault(run, earlier).isEmpty();
     if (fallsBack) {
       say.accept("Run " + run.id() + " uses your earlier data: " + fault.get());
     }
@@ -157,11 +161,15 @@ public final class OwnData {
 
   private synchronized Dataset choose(
       RunDefinition run, Dataset data, Dataset fitted, Consumer<String> say) {
-    Lots lots = new Lots(home, data);
-    Dataset chosen = lots.choose(fitted);
+    // First without the run, or the operator could choose classes that make any change a lot.
+Lots all = new Lots(home, data);
+Dataset lot = all.choose(usable(data));
+Lots ofRun = new Lots(home, data, run.dataSpec());
+Dataset chosen = ofRun.choose(all.within(fitted, lot));
     tellWaiting("Run " + run.id(), chosen, fitted, say);
     if (chosen.people() >= LEAST && Consent.scalingFault(chosen, run.definition()).isEmpty()) {
-      lots.remember(chosen); // otherwise the agent stays away
+      all.remember(lot); // otherwise the agent stays away
+ofRun.remember(chosen);
     }
     return chosen;
   }

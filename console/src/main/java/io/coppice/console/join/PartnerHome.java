@@ -28,7 +28,9 @@ public record PartnerHome(String partner, Path directory) {
   private static final String PROXY = "relay.proxy=";
   private static final String DATA = "data-path";
 
-  /** The question whether to take part at all. */
+  public static final String INVITATION = "invitation";
+
+/** The question whether to take part at all. */
   static final String CONSENT = "consent";
 
   /** The question whether runs may bring networks of their own. */
@@ -89,7 +91,8 @@ public record PartnerHome(String partner, Path directory) {
   public Log connect(Invitation invitation, Membership member) {
     invitation.redeem(member, Partners.agentOf(partner, key()));
     write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
-    return Log.of(member.cluster());
+    write(INVITATION, invitation.text()); // people delete what they have downloaded
+return Log.of(member.cluster());
   }
 
   /** Where the partner's data were last time. */

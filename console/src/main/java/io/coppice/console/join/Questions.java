@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import io.coppice.run.draft.Continuation;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
@@ -56,7 +57,7 @@ public final class Questions {
       Set<Partner> former = showWords(partners);
       if (!isYes("\nDid you hear the same words from everybody?")) {
         throw UserError.failed(
-            "Then somebody may be listening, or pretend to be a partner: tell the operator. Nothing was sent.");
+            "Then somebody may be listening, or pretend to be a partner: tell the operator. ");
       }
       askConsent(partners);
       agree(partners, former);
@@ -136,16 +137,19 @@ public final class Questions {
     // A newcomer calls before its first run, so the others need its words now.
     Optional<Set<Partner>> grown =
         joined(invited()).filter(all -> !all.stream().allMatch(sets::knows));
-    List<Set<Partner>> open =
-        Stream.concat(needed(runs), grown.stream())
-            .filter(partners -> !sets.toRun(partners).orElse(false) && !asked.contains(partners))
-            .distinct()
-            .toList();
+    Stream<Set<Partner>> unanswered = Stream.concat(needed(runs), grown.stream()).filter(partners -> !sets.toRun(partners).orElse(false));
+List<Set<Partner>> open = Stream.concat(unanswered, needed(continuingStrangers(runs))).filter(partners -> !asked.contains(partners)).distinct().toList();
     open.forEach(this::ask);
     return !open.isEmpty();
   }
 
-  private void ask(Set<Partner> partners) {
+  /** Runs that continue a model of partners who came and went while this one was away. */
+private List<RunDefinition> continuingStrangers(List<RunDefinition> runs) {
+List<String> strange = log.runs().stream().filter(run -> !run.partners().stream().allMatch(sets::knows)).map(RunDefinition::id).toList();
+return runs.stream().filter(run -> Continuation.from(run).filter(from -> strange.contains(from.getRun())).isPresent()).toList();
+}
+
+private void ask(Set<Partner> partners) {
     out.printf("%nA new set of partners: %s.%n", Agreements.names(partners));
     sets.agreed().stream()
         .map(
@@ -160,7 +164,7 @@ public final class Questions {
                 out.printf(
                     "Comparing its sums with earlier ones shows what the data of %s add.%n",
                     names));
-    boolean areKnown = partners.stream().allMatch(sets::knows);
+    boolean areKnown = Stream.concat(partners.stream(), trained(partners).stream()).allMatch(sets::knows);
     Set<Partner> former = areKnown ? Set.of() : showWords(partners);
     asked.add(partners);
     Optional<Boolean> answer =
@@ -203,7 +207,10 @@ public final class Questions {
    * @return former partners, whose models later runs may continue
    */
   private Set<Partner> showWords(Set<Partner> partners) {
-    Set<Partner> former = trained(partners);
+    if (!isOwn(partners)) {
+throw UserError.failed("The relay shows another key in your name: warn the other partners.");
+}
+Set<Partner> former = trained(partners);
     former.removeAll(partners);
     out.println("\nCall the other partners. Each one reads out the words next to its own name:\n");
     showWords(partners, partner -> isOwn(Set.of(partner)));

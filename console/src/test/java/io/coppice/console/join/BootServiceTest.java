@@ -19,7 +19,7 @@ class BootServiceTest {
 
   @Test
   void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
-    String unit = new BootService(home, false).text(ODD.resolve("invitation"));
+    String unit = new BootService(home, false).text();
     assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
     assumeTrue(Files.exists(Path.of("/usr/bin/systemd-analyze")));
     Path file = Files.writeString(directory.resolve("coppice.service"), unit);
@@ -34,7 +34,7 @@ class BootServiceTest {
 
   @Test
   void aParserFindsTheCommandInThePropertyList() throws Exception {
-    byte[] list = new BootService(home, true).text(ODD.resolve("invitation")).getBytes(UTF_8);
+    byte[] list = new BootService(home, true).text().getBytes(UTF_8);
     var words =
         DocumentBuilderFactory.newInstance()
             .newDocumentBuilder()

@@ -73,7 +73,8 @@ public final class Continuation {
     return List.copyOf(series.values());
   }
 
-  private static Optional<RunView> newest(List<RunView> runs) {
+  /** The newest finished run that has a model. */
+public static Optional<RunView> newest(List<RunView> runs) {
     return runs.reversed().stream()
         .filter(view -> view.finished().isPresent() && view.lastClosedRound() >= 0)
         .findFirst();

@@ -79,7 +79,12 @@ public record Invitation(
 
   /** Writes a file that only its owner can read. */
   public void write(Path file) throws IOException {
-    StringBuilder text = new StringBuilder(String.format(HEAD, partner, expires));
+WholeFile.writeSecret(file, text().getBytes(UTF_8));
+}
+
+/** The content of its file, with the secret. */
+public String text() {
+StringBuilder text = new StringBuilder(String.format(HEAD, partner, expires));
     text.append("address=").append(address).append('\n');
     text.append("partner=").append(partner).append('\n');
     text.append("expires=").append(expires).append('\n');
@@ -87,7 +92,7 @@ public record Invitation(
         .append(Base64.getEncoder().encodeToString(secret.getEncoded()))
         .append('\n');
     certificate.ifPresent(value -> text.append("certificate=").append(value).append('\n'));
-    WholeFile.writeSecret(file, text.toString().getBytes(UTF_8));
+    return text.toString();
   }
 
   /**
