@@ -68,7 +68,6 @@ final class AclsCommand {
           .printf(
               "%d access control lists for %d agents are in force, and %d users can log in.%n",
               bindings.size(), agents, credentials.size());
-      spec.commandLine().getOut().flush();
       return 0;
     }
 

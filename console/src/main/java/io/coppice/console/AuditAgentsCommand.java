@@ -82,7 +82,6 @@ final class AuditAgentsCommand implements Callable<Integer> {
     } else {
       print(run, ranking, out);
     }
-    out.flush();
     return 0;
   }
 

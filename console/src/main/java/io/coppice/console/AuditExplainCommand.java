@@ -44,7 +44,6 @@ final class AuditExplainCommand implements Callable<Integer> {
         ExplanationText.print(explanation, out);
       }
     }
-    out.flush();
     return 0;
   }
 }

@@ -126,7 +126,6 @@ final class AuditVerifyCommand implements Callable<Integer> {
             } else if (!quiet) {
               progress.wipe();
               out().println(line(verdict));
-              out().flush();
             }
             progress.show(
                 (verdict.round() - run.firstRound() + 1.0) / (last - run.firstRound() + 1.0));
@@ -147,7 +146,6 @@ final class AuditVerifyCommand implements Callable<Integer> {
     } else {
       printFaults(result, faults);
     }
-    out().flush();
     return result.holds();
   }
 
@@ -201,7 +199,6 @@ final class AuditVerifyCommand implements Callable<Integer> {
                 .printf(
                     "Verified rounds before the fault: %d%nFault: %s%n",
                     result.rounds(), v.getMessage()));
-    out().flush();
     faults.forEach(
         fault -> err().println("The bundle has changed since its export: " + fault + "."));
     String reason =
@@ -209,7 +206,6 @@ final class AuditVerifyCommand implements Callable<Integer> {
             .map(v -> v.summary() + " (" + v.place() + ")")
             .orElse("The bundle has changed since its export.");
     print(err(), AttributedStyle.RED, "Run " + result.runId() + " is NOT verified: " + reason);
-    err().flush();
   }
 
   private static void print(PrintWriter out, int colour, String verdict) {

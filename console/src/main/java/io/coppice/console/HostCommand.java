@@ -78,7 +78,6 @@ final class HostCommand implements Callable<Integer> {
         out.printf("%nInvite them in another terminal:%n  coppice invite PARTNER PARTNER ...%n");
       }
       out.println("Ctrl-C ends it. A new start continues where this one stops.");
-      out.flush();
       stop.await();
     }
     return 0;
@@ -97,7 +96,6 @@ final class HostCommand implements Callable<Integer> {
       return Federation.start(directory, Log.of(cluster.config()), sizing, test, Optional.empty());
     }
     out.printf("Starting in %s; this takes some seconds ...%n", directory);
-    out.flush();
     try {
       EmbeddedCluster embedded = EmbeddedCluster.start(directory, 0, 0, SIZING);
       coalition.writeCluster(embedded.config());

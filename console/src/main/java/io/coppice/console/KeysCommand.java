@@ -62,7 +62,6 @@ final class KeysCommand {
         out.printf("Fingerprint   %s%n", PublicKeys.fingerprint(key));
         out.printf("Trusted line  %s%n", trusted);
       }
-      out.flush();
     }
 
     private String trustedLine(String id, PublicKey key) {

@@ -97,7 +97,6 @@ final class ModelCheckCommand implements Callable<Integer> {
     out.printf(
         "%n%s; %s can be pruned.%n",
         Figures.count(layout.size(), "parameter"), Figures.count(layout.prunableSize()));
-    out.flush();
     out.println(cost(network));
     network.warnings().forEach(warning -> out.println("Note: " + warning));
     return 0;

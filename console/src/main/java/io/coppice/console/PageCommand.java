@@ -53,7 +53,6 @@ final class PageCommand implements Callable<Integer> {
         OpenLog open = stop.untilThere(spec.commandLine().getErr(), log::open);
         PageServer page = new PageServer(open.log(), access, listen, port)) {
       out.printf("The page is at %s%nCtrl-C ends it.%n", page.address());
-      out.flush();
       stop.await();
     }
     return 0;

@@ -25,7 +25,6 @@ final class PoliciesCommand implements Callable<Integer> {
           };
       out.printf("%-14s %-8s %s%n", policy.name(), takesOver, policy.summary());
     }
-    out.flush();
     return 0;
   }
 }

@@ -34,7 +34,6 @@ final class RegistryCommand implements Callable<Integer> {
         EmbeddedRegistry registry = EmbeddedRegistry.start(brokers.clients(), host, port)) {
       PrintWriter out = spec.commandLine().getOut();
       out.printf("Schema registry at %s. Ctrl-C ends it.%n", registry.url());
-      out.flush();
       stop.await();
     } catch (EmbeddedClusterException | KafkaException e) {
       throw UserError.failed(e, e.getMessage());

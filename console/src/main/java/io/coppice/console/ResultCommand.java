@@ -97,7 +97,6 @@ final class ResultCommand implements Callable<Integer> {
           Figures.decimals(model.mask().density(), 4));
       to.printf("%s: everything that proves it.%n", directory.resolve("proof"));
       own.ifPresent(samples -> test(model, samples, to));
-      to.flush();
     }
     return 0;
   }
@@ -114,7 +113,6 @@ final class ResultCommand implements Callable<Integer> {
         "The %s model is that after round %d%s. %s has its weights, and everything that proves it."
             + " In Python:%n  coppice.open(\"%s\").load(model, %d)%n",
         best.isPresent() ? "best" : "last", round, verdict(best), proof, proof, round);
-    to.flush();
   }
 
   private RunView finished(OpenLog open) {

@@ -52,7 +52,6 @@ final class RunCommand {
             out.printf("Run %s is stopped; %s is still open and will close.%n", id, round);
           }
           if (wait) {
-            out.flush();
             while (view.openRound().isPresent()) {
               view.poll(RunOrder.POLL);
             }

@@ -41,7 +41,6 @@ final class RunListCommand implements Callable<Integer> {
       } else {
         new StatusText(out).print(runs);
       }
-      out.flush();
     }
     return 0;
   }

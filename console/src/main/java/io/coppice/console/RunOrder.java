@@ -55,7 +55,6 @@ final class RunOrder {
       issue(log, view.readHistory(), action, agent);
       PrintWriter out = spec.commandLine().getOut();
       tell.accept(view, out);
-      out.flush();
     }
   }
 

@@ -35,7 +35,6 @@ final class RunShowCommand implements Callable<Integer> {
     try (OpenLog open = log.open()) {
       print(run.find(open.log()).definition(), out);
     }
-    out.flush();
     return 0;
   }
 

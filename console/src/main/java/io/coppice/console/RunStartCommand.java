@@ -133,13 +133,11 @@ final class RunStartCommand implements Callable<Integer> {
             "The run is finished. To get its model:%n  coppice model export %s --out"
                 + " model.onnx%s%n",
             defined.id(), cluster.given());
-        out.flush();
       } else if (watch) {
         out.println();
         RunWatchCommand.watch(log, defined, stop, cluster.given(), out);
       } else {
         out.printf("%nTo watch it:%n  coppice run watch %s%s%n", defined.id(), cluster.given());
-        out.flush();
       }
     }
     return 0;
@@ -205,7 +203,6 @@ final class RunStartCommand implements Callable<Integer> {
     if (existing.isPresent()) {
       accept(existing.get(), run);
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
-      out.flush();
       return existing.get();
     }
     RunDefinition defined = log.define(run, weights);
@@ -213,7 +210,6 @@ final class RunStartCommand implements Callable<Integer> {
     describe(run, out);
     out.printf(
         "%nIt starts when %d agents have joined.%n", run.getParticipation().getExpectedAgents());
-    out.flush();
     return defined;
   }
 
@@ -234,6 +230,5 @@ final class RunStartCommand implements Callable<Integer> {
 
   private static void describe(TrainingRun run, PrintWriter out) {
     SettingsText.description(run).forEach((label, text) -> out.printf("  %-12s%s%n", label, text));
-    out.flush();
   }
 }

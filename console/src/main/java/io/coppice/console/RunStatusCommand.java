@@ -41,7 +41,6 @@ final class RunStatusCommand implements Callable<Integer> {
       } else {
         new StatusText(out).print(view, round, Instant.now());
       }
-      out.flush();
     }
     return 0;
   }

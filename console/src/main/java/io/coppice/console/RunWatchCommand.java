@@ -55,7 +55,6 @@ final class RunWatchCommand implements Callable<Integer> {
             "%nRun %s continues. To watch it again:%n  coppice run watch %s%s%n",
             run.id(), run.id(), options);
       }
-      out.flush();
     }
   }
 }

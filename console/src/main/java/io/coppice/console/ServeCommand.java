@@ -30,7 +30,6 @@ final class ServeCommand implements Callable<Integer> {
           "Kafka at %s, schema registry at %s%n",
           log.log().cluster().bootstrapServers(), log.log().cluster().registryUrl());
       out.printf("Ctrl-C ends it.%n");
-      out.flush();
       stop.await();
     }
     return 0;

@@ -130,7 +130,6 @@ final class TailCommand implements Callable<Integer> {
         if (selection.contains(record)) {
           out.println(format.apply(record));
           if (--left == 0) {
-            out.flush();
             return;
           }
         }

@@ -44,7 +44,6 @@ public final class ExplanationText {
               ? "A new mask is due after this round, but the log does not hold it yet."
               : "No mask was decided after this round.");
     }
-    out.flush();
   }
 
   private void line(String label, String format, Object... values) {

@@ -164,7 +164,6 @@ public final class FramePrediction {
             + "\n");
     if (reading.frames <= FIRST_ROWS || System.nanoTime() - rowAt > PAUSE_NANOS) {
       out.printf(ROW, PlainText.line(frame.name()), PlainText.line(answer.name()), probability);
-      out.flush();
       file.flush();
       rowAt = System.nanoTime();
     }
@@ -186,7 +185,6 @@ public final class FramePrediction {
     table.print(out);
     out.printf(
         "%nDecoding a picture takes %s ms. All on one thread.%n", decimals(reading.millis(), 2));
-    out.flush();
   }
 
   private void row(TextTable table, String name, Pace pace) {

@@ -59,7 +59,6 @@ final class PredictionTable {
         "%nLatency is the wall-clock time of a batch on one thread. The speed-up compares"
             + " medians.%n");
     out.println(agreement(comparisons));
-    out.flush();
   }
 
   private void printSubject() {

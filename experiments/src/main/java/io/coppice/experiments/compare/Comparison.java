@@ -125,7 +125,6 @@ public final class Comparison {
 
   private void say(String line, Object... values) {
     out.printf(line + "%n", values);
-    out.flush();
   }
 
   /**

@@ -109,7 +109,6 @@ final class ComparisonTable {
           .sorted(Comparator.comparingDouble(run -> seconds(run.getValue(), score)))
           .forEach(run -> print(run.getKey(), reaching(run.getValue(), score), out));
     }
-    out.flush();
   }
 
   private static double seconds(List<Standing> run, double score) {

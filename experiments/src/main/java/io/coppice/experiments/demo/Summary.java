@@ -126,7 +126,6 @@ record Summary(
         .ifPresent(
             stage ->
                 out.printf("%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
-    out.flush();
   }
 
   private static void print(RunView view, MaskSize mask, PrintWriter out) {

@@ -100,9 +100,9 @@ public final class Federation implements AutoCloseable {
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
     try {
-      say(out, "Starting a Kafka broker and a schema registry in " + directory);
+      out.println("Starting a Kafka broker and a schema registry in " + directory);
       EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
-      say(out, "Starting the aggregator and the pruning service");
+      out.println("Starting the aggregator and the pruning service");
       return start(
           directory,
           Log.of(cluster.config()),
@@ -131,11 +131,6 @@ public final class Federation implements AutoCloseable {
       federation.close();
       throw e;
     }
-  }
-
-  private static void say(PrintWriter out, String line) {
-    out.println(line);
-    out.flush();
   }
 
   private void startServices(Sizing sizing, TestData test) {
