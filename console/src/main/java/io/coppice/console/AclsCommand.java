@@ -6,7 +6,6 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.service.BrokerOptions;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
@@ -15,9 +14,7 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.acl.AclBinding;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice acls}: who may do what on a cluster. */
 @Command(name = "acls", mixinStandardHelpOptions = true, subcommands = AclsCommand.Apply.class)
@@ -27,7 +24,7 @@ final class AclsCommand {
 
   /** {@code coppice acls apply}. */
   @Command(name = "apply", mixinStandardHelpOptions = true, sortOptions = false)
-  static final class Apply implements Callable<Integer> {
+  static final class Apply extends Subcommand {
 
     @Option(names = "--file", paramLabel = "FILE", required = true)
     private Path file;
@@ -43,10 +40,8 @@ final class AclsCommand {
 
     @Mixin private BrokerOptions brokers;
 
-    @Spec private CommandSpec spec;
-
     @Override
-    public Integer call() throws InterruptedException {
+    void execute() throws InterruptedException {
       List<AclBinding> bindings = bindings();
       List<UserScramCredentialAlteration> credentials =
           users == null ? List.of() : AccessTable.users(users);
@@ -63,12 +58,9 @@ final class AclsCommand {
         throw UserError.badInput(
             e, "--bootstrap " + brokers.brokers() + ": " + e.getMessage() + ".");
       }
-      spec.commandLine()
-          .getOut()
-          .printf(
-              "%d access control lists for %d agents are in force, and %d users can log in.%n",
-              bindings.size(), agents, credentials.size());
-      return 0;
+      out.printf(
+          "%d access control lists for %d agents are in force, and %d users can log in.%n",
+          bindings.size(), agents, credentials.size());
     }
 
     private List<AclBinding> bindings() {

@@ -12,22 +12,18 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
 import io.coppice.run.user.UserError;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice audit agents}: whose data help, and whose hurt. */
 @Command(name = "agents", mixinStandardHelpOptions = true)
-final class AuditAgentsCommand implements Callable<Integer> {
+final class AuditAgentsCommand extends Subcommand {
 
   private static final ObjectMapper JSON =
       new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
@@ -50,17 +46,15 @@ final class AuditAgentsCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     if (every < 1) {
       throw UserError.badInput("--every is " + every + "; it must be at least 1.");
     }
     RunDefinition run;
     List<Place> ranking;
     try (EvidenceOption.Open open = evidence.open();
-        ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "rounds")) {
+        ProgressLine line = new ProgressLine(err, "rounds")) {
       run = open.run(runId);
       if (run.isPrivate()) {
         throw UserError.badInput(
@@ -76,13 +70,11 @@ final class AuditAgentsCommand implements Callable<Integer> {
     } catch (IllegalStateException e) {
       throw UserError.failed(e, "The agents cannot be compared: " + e.getMessage() + ".");
     }
-    PrintWriter out = spec.commandLine().getOut();
     if (json) {
       out.println(JSON.writeValueAsString(ranking));
     } else {
-      print(run, ranking, out);
+      print(run, ranking);
     }
-    return 0;
   }
 
   private Dataset test(RunDefinition run) {
@@ -92,7 +84,7 @@ final class AuditAgentsCommand implements Callable<Integer> {
     return fitted.subset(Arrays.copyOf(order, Math.min(order.length, MOST_SAMPLES)));
   }
 
-  private void print(RunDefinition run, List<Place> ranking, PrintWriter out) {
+  private void print(RunDefinition run, List<Place> ranking) {
     if (ranking.isEmpty()) {
       out.printf("Run %s has no closed round with two agents yet.%n", run.id());
       return;

@@ -6,19 +6,15 @@ import io.coppice.audit.RunDiff;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
-import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice audit diff}: the first difference between two runs. */
 @Command(name = "diff", mixinStandardHelpOptions = true)
-final class AuditDiffCommand implements Callable<Integer> {
+final class AuditDiffCommand extends Subcommand {
 
   private static final ObjectMapper JSON =
       new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
@@ -55,30 +51,24 @@ final class AuditDiffCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     if (other == null && first.equals(second)) {
       throw UserError.badInput(
           "RUN1 and RUN2 are both %s. Name two different runs, or another log for RUN2.", first);
     }
-    try (EvidenceOption.Open firstLog = evidence.open()) {
-      if (other == null) {
-        return compare(firstLog, firstLog);
-      }
-      try (EvidenceOption.Open secondLog = other.open()) {
-        return compare(firstLog, secondLog);
-      }
+    try (EvidenceOption.Open firstLog = evidence.open();
+        EvidenceOption.Open secondLog = other == null ? null : other.open()) {
+      compare(firstLog, other == null ? firstLog : secondLog);
     }
   }
 
-  private int compare(EvidenceOption.Open firstLog, EvidenceOption.Open secondLog)
+  private void compare(EvidenceOption.Open firstLog, EvidenceOption.Open secondLog)
       throws Exception {
     RunDefinition firstRun = firstLog.run(first);
     RunDefinition secondRun = secondLog.run(second);
     RunDiff.Result result;
-    try (ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "compare")) {
+    try (ProgressLine line = new ProgressLine(err, "compare")) {
       double rounds = Math.min(firstRun.lastRound(), secondRun.lastRound()) + 1.0;
       result =
           RunDiff.compare(
@@ -88,20 +78,19 @@ final class AuditDiffCommand implements Callable<Integer> {
               secondRun,
               round -> line.show(Math.clamp((round + 1) / rounds, 0, 1)));
     }
-    PrintWriter out = spec.commandLine().getOut();
     if (json) {
       out.println(JSON.writeValueAsString(result));
     } else {
-      print(result, out);
+      print(result);
       boolean isPrivate = firstRun.isPrivate() || secondRun.isPrivate();
       if (isPrivate && !first.equals(second) && result.difference() != null) {
         out.println("Private runs always differ, because their agents draw batches at random.");
       }
     }
-    return result.difference() == null ? 0 : Coppice.FAILED;
+    failed = result.difference() != null;
   }
 
-  private static void print(RunDiff.Result result, PrintWriter out) {
+  private void print(RunDiff.Result result) {
     out.printf("Equal rounds, bit for bit: %d.%n", result.equalRounds());
     if (result.contributorsFrom() != null) {
       out.printf("The contributors differ from %s on.%n", Figures.round(result.contributorsFrom()));

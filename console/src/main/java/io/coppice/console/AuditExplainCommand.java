@@ -3,19 +3,15 @@ package io.coppice.console;
 import io.coppice.audit.explain.Explanation;
 import io.coppice.audit.explain.RoundExplainer;
 import io.coppice.console.explain.ExplanationText;
-import java.io.PrintWriter;
 import java.util.OptionalInt;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice audit explain}. */
 @Command(name = "explain", mixinStandardHelpOptions = true)
-final class AuditExplainCommand implements Callable<Integer> {
+final class AuditExplainCommand extends Subcommand {
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "RUN")
   private String runId;
@@ -29,11 +25,8 @@ final class AuditExplainCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter out = spec.commandLine().getOut();
+  void execute() throws Exception {
     try (EvidenceOption.Open open = evidence.open()) {
       Explanation explanation =
           new RoundExplainer(open.source(), open.run(runId))
@@ -44,6 +37,5 @@ final class AuditExplainCommand implements Callable<Integer> {
         ExplanationText.print(explanation, out);
       }
     }
-    return 0;
   }
 }

@@ -8,20 +8,16 @@ import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice audit export}: a run's evidence as files. */
 @Command(name = "export", mixinStandardHelpOptions = true)
-final class AuditExportCommand implements Callable<Integer> {
+final class AuditExportCommand extends Subcommand {
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "RUN")
   private String runId;
@@ -30,45 +26,42 @@ final class AuditExportCommand implements Callable<Integer> {
   private EvidenceOption evidence = new EvidenceOption();
 
   @Option(names = "--out", paramLabel = "DIR", required = true)
-  private Path out;
-
-  @Spec private CommandSpec spec;
+  private Path bundle;
 
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     try (EvidenceOption.Open open = evidence.open();
-        ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "export")) {
+        ProgressLine line = new ProgressLine(err, "export")) {
       BundleManifest manifest =
           new BundleWriter(open.source(), open.place(), CoppiceVersion.read())
-              .write(open.run(runId), out, line::show);
+              .write(open.run(runId), bundle, line::show);
       line.close();
-      print(manifest, spec.commandLine().getOut());
-      return 0;
+      print(manifest);
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, "--out: " + e.getMessage());
     } catch (IOException e) {
-      throw UserError.failed(e, "--out " + out + " cannot be written: " + e.getMessage() + ".");
+      throw UserError.failed(e, "--out " + bundle + " cannot be written: " + e.getMessage() + ".");
     }
   }
 
-  private void print(BundleManifest manifest, PrintWriter to) {
-    to.printf(
+  private void print(BundleManifest manifest) {
+    out.printf(
         "Run %s is in %s: %s files, %s records, %s.%n",
         manifest.runId(),
-        out,
+        bundle,
         Figures.count(manifest.files().size()),
         Figures.count(manifest.records()),
         Figures.bytes(manifest.bytes()));
     Optional<LedgerHead> head = manifest.ledger();
     if (head.isEmpty()) {
-      to.println("The run is not finished: no round is closed yet.");
+      out.println("The run is not finished: no round is closed yet.");
     } else if (head.get().finished()) {
-      to.printf("The run is finished. Its seal is %s.%n", head.get().digest());
+      out.printf("The run is finished. Its seal is %s.%n", head.get().digest());
     } else {
-      to.printf(
+      out.printf(
           "The run is not finished. The export ends with round %d, digest %s.%n",
           head.get().round(), head.get().digest());
     }
-    to.printf("Digest of the bundle: %s%n", manifest.digest());
+    out.printf("Digest of the bundle: %s%n", manifest.digest());
   }
 }

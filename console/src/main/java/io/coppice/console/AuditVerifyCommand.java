@@ -17,26 +17,22 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.EventText;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jline.utils.AttributedString;
 import org.jline.utils.AttributedStyle;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice audit verify}. */
 @Command(name = "verify", mixinStandardHelpOptions = true)
-final class AuditVerifyCommand implements Callable<Integer> {
+final class AuditVerifyCommand extends Subcommand {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int SEAL_DIGITS = 16;
@@ -62,18 +58,15 @@ final class AuditVerifyCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     RunVerifier.Options options = options();
     try (EvidenceOption.Open open = evidence.open()) {
       List<FileFault> faults = faults(open);
-      boolean holds = faults.isEmpty();
+      failed = !faults.isEmpty();
       for (RunDefinition run : runs(open)) {
-        holds &= verify(open.source(), run, options, faults);
+        failed |= !verify(open.source(), run, options, faults);
       }
-      return holds ? 0 : Coppice.FAILED;
     }
   }
 
@@ -82,19 +75,11 @@ final class AuditVerifyCommand implements Callable<Integer> {
     if (open.bundle().isEmpty()) {
       return List.of();
     }
-    try (ProgressLine line = new ProgressLine(err(), "digests")) {
+    try (ProgressLine line = new ProgressLine(err, "digests")) {
       return open.bundle().get().checkFiles(line::show);
     } catch (IOException e) {
       throw UserError.failed(e, "The bundle cannot be read: " + e.getMessage() + ".");
     }
-  }
-
-  private PrintWriter out() {
-    return spec.commandLine().getOut();
-  }
-
-  private PrintWriter err() {
-    return spec.commandLine().getErr();
   }
 
   /** The named run, or the bundle's, or all. */
@@ -118,14 +103,14 @@ final class AuditVerifyCommand implements Callable<Integer> {
     ArrayNode rounds = JSON.createArrayNode();
     long start = System.nanoTime();
     Verification result;
-    try (ProgressLine progress = new ProgressLine(err(), "verifying " + run.id())) {
+    try (ProgressLine progress = new ProgressLine(err, "verifying " + run.id())) {
       Consumer<RoundVerdict> listener =
           verdict -> {
             if (json) {
               rounds.add(JSON.<JsonNode>valueToTree(verdict));
             } else if (!quiet) {
               progress.wipe();
-              out().println(line(verdict));
+              out.println(line(verdict));
             }
             progress.show(
                 (verdict.round() - run.firstRound() + 1.0) / (last - run.firstRound() + 1.0));
@@ -140,7 +125,7 @@ final class AuditVerifyCommand implements Callable<Integer> {
       document.set("verdicts", rounds);
       ArrayNode files = document.putArray("files");
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
-      out().println(document.toPrettyString());
+      out.println(document.toPrettyString());
     } else if (result.holds() && faults.isEmpty()) {
       print(result, run, seconds);
     } else {
@@ -195,26 +180,22 @@ final class AuditVerifyCommand implements Callable<Integer> {
     Optional<Violation> violation = result.violation();
     violation.ifPresent(
         v ->
-            out()
-                .printf(
-                    "Verified rounds before the fault: %d%nFault: %s%n",
-                    result.rounds(), v.getMessage()));
-    faults.forEach(
-        fault -> err().println("The bundle has changed since its export: " + fault + "."));
+            out.printf(
+                "Verified rounds before the fault: %d%nFault: %s%n",
+                result.rounds(), v.getMessage()));
+    faults.forEach(fault -> err.println("The bundle has changed since its export: " + fault + "."));
     String reason =
         violation
             .map(v -> v.summary() + " (" + v.place() + ")")
             .orElse("The bundle has changed since its export.");
-    print(err(), AttributedStyle.RED, "Run " + result.runId() + " is NOT verified: " + reason);
+    print(err, AttributedStyle.RED, "Run " + result.runId() + " is NOT verified: " + reason);
   }
 
-  private static void print(PrintWriter out, int colour, String verdict) {
-    ((PlainWriter) out)
-        .println(new AttributedString(verdict, AttributedStyle.BOLD.foreground(colour)));
+  private static void print(PlainWriter to, int colour, String verdict) {
+    to.println(new AttributedString(verdict, AttributedStyle.BOLD.foreground(colour)));
   }
 
   private void print(Verification result, RunDefinition run, double seconds) {
-    PrintWriter out = out();
     boolean pruned = run.firstRound() < 0 && result.rounds() > 0;
     out.printf(
         "%nRecomputed bit for bit: %s%s, %s, %s and %s. Compared: %s.%n",
@@ -271,32 +252,28 @@ final class AuditVerifyCommand implements Callable<Integer> {
     if (result.updates() == 0) {
       return;
     }
-    out()
-        .println(
-            signed.lastRound() == null
-                ? "The agents have not signed the rounds before their updates. So the operator of"
-                    + " the log could have changed them; only the seal shows that."
-                : "Signed by the agents: everything before "
-                    + Figures.round(signed.lastRound())
-                    + ". The rest is protected by the seal alone.");
+    out.println(
+        signed.lastRound() == null
+            ? "The agents have not signed the rounds before their updates. So the operator of"
+                + " the log could have changed them; only the seal shows that."
+            : "Signed by the agents: everything before "
+                + Figures.round(signed.lastRound())
+                + ". The rest is protected by the seal alone.");
     if (signed.lastRound() != null && run.definition().getTrustedKeys() == null) {
-      out()
-          .println(
-              "Anybody could join (agents.trusted-keys). So somebody could have invented all"
-                  + " agents; only the seal shows that.");
+      out.println(
+          "Anybody could join (agents.trusted-keys). So somebody could have invented all"
+              + " agents; only the seal shows that.");
     }
     if (signed.lastRound() != null && signed.unsigned() > 0) {
-      out()
-          .printf(
-              "%s counted without signing the rounds before.%n",
-              Figures.count(signed.unsigned(), "update"));
+      out.printf(
+          "%s counted without signing the rounds before.%n",
+          Figures.count(signed.unsigned(), "update"));
     }
     if (signed.otherModels() > 0) {
-      out()
-          .printf(
-              "Warning: %s, the first of agent %s, began with another model than this log's. The"
-                  + " agent has lied, or read another log.%n",
-              Figures.count(signed.otherModels(), "update"), signed.firstOther());
+      out.printf(
+          "Warning: %s, the first of agent %s, began with another model than this log's. The"
+              + " agent has lied, or read another log.%n",
+          Figures.count(signed.otherModels(), "update"), signed.firstOther());
     }
   }
 

@@ -5,16 +5,13 @@ import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice demo}: a whole federation in one process. */
 @Command(name = "demo", mixinStandardHelpOptions = true, modelTransformer = RunOptions.class)
-final class DemoCommand implements Callable<Integer> {
+final class DemoCommand extends Subcommand {
 
   @Mixin private DataOptions data;
 
@@ -27,10 +24,8 @@ final class DemoCommand implements Callable<Integer> {
   @Option(names = "--report", paramLabel = "FILE.json")
   private Path report;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     new Demo(
             new Demo.Options(
@@ -39,9 +34,8 @@ final class DemoCommand implements Callable<Integer> {
                 dir != null ? dir : Path.of("coppice-data", now),
                 port,
                 Optional.ofNullable(report)),
-            spec.commandLine().getOut(),
+            out,
             LogFile::open)
         .run();
-    return 0;
   }
 }

@@ -16,20 +16,16 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice host}. */
 @Command(name = "host", mixinStandardHelpOptions = true, sortOptions = false)
-final class HostCommand implements Callable<Integer> {
+final class HostCommand extends Subcommand {
 
   /** One process reads all partitions, so more of them would only slow down transactions. */
   private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
@@ -52,19 +48,16 @@ final class HostCommand implements Callable<Integer> {
       order = 10)
   private ClusterOptions cluster;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     Optional<Dataset> test =
         Optional.ofNullable(testData)
             .map(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));
     System.getProperties().putAll(RelayServer.HTTP);
     Coalition coalition = Coalition.in(directory, name);
-    PrintWriter out = spec.commandLine().getOut();
     LogFile.open(directory.resolve("coppice.log"));
     try (StopSignal stop = new StopSignal();
-        Federation services = start(coalition, test, out);
+        Federation services = start(coalition, test);
         RelayServer relay =
             new RelayServer(
                 services.log(),
@@ -80,10 +73,9 @@ final class HostCommand implements Callable<Integer> {
       out.println("Ctrl-C ends it. A new start continues where this one stops.");
       stop.await();
     }
-    return 0;
   }
 
-  private Federation start(Coalition coalition, Optional<Dataset> given, PrintWriter out)
+  private Federation start(Coalition coalition, Optional<Dataset> given)
       throws InterruptedException {
     TestData test =
         given.isPresent()

@@ -5,21 +5,17 @@ import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice invite}. */
 @Command(name = "invite", mixinStandardHelpOptions = true)
-final class InviteCommand implements Callable<Integer> {
+final class InviteCommand extends Subcommand {
 
   @Parameters(paramLabel = "PARTNER", arity = "1..*")
   private List<String> names;
@@ -33,19 +29,16 @@ final class InviteCommand implements Callable<Integer> {
   @Option(names = "--withdraw")
   private boolean withdraw;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     Coalition coalition = Coalition.in(directory);
-    PrintWriter out = spec.commandLine().getOut();
     if (withdraw) {
       for (String name : names) {
         coalition.partners().withdraw(name);
         out.printf("%s is no longer invited.%n", name);
       }
-      tellStranded(coalition, out);
-      return 0;
+      tellStranded(coalition);
+      return;
     }
     for (String name : names) {
       Optional<Partner> partner = coalition.partners().find(name);
@@ -65,12 +58,11 @@ final class InviteCommand implements Callable<Integer> {
             + "  coppice join %s --data PATIENTS.csv%n",
         file(names.getFirst()));
     if (again) {
-      tellStranded(coalition, out);
+      tellStranded(coalition);
     }
-    return 0;
   }
 
-  private void tellStranded(Coalition coalition, PrintWriter out) throws InterruptedException {
+  private void tellStranded(Coalition coalition) throws InterruptedException {
     try {
       ClusterOptions cluster =
           CommandLine.populateCommand(

@@ -16,27 +16,23 @@ import io.coppice.learning.training.StepTime;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.OptionalDouble;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice model check}: shows how Coppice reads an ONNX file. */
 @Command(name = "check", mixinStandardHelpOptions = true, sortOptions = false)
-final class ModelCheckCommand implements Callable<Integer> {
+final class ModelCheckCommand extends Subcommand {
 
   private static final double PRUNED = 0.1;
 
@@ -54,22 +50,23 @@ final class ModelCheckCommand implements Callable<Integer> {
   @Option(names = "--reference")
   private boolean reference;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     if (batch < 1) {
       throw UserError.badInput("--batch is " + batch + "; it must be at least 1.");
     }
     try {
-      return reference ? compare() : describe(OnnxNetwork.read(path));
+      if (reference) {
+        compare();
+      } else {
+        describe(OnnxNetwork.read(path));
+      }
     } catch (DataFormatException e) {
       throw UserError.badInput(e, e.getMessage());
     }
   }
 
-  private int describe(OnnxNetwork network) throws Exception {
-    PrintWriter out = spec.commandLine().getOut();
+  private void describe(OnnxNetwork network) throws Exception {
     LayerStack stack = network.stack();
     ParameterLayout layout = stack.layout();
     out.printf(
@@ -99,7 +96,6 @@ final class ModelCheckCommand implements Callable<Integer> {
         Figures.count(layout.size(), "parameter"), Figures.count(layout.prunableSize()));
     out.println(cost(network));
     network.warnings().forEach(warning -> out.println("Note: " + warning));
-    return 0;
   }
 
   /** Sizes without the dimensions that only images have. */
@@ -157,7 +153,7 @@ final class ModelCheckCommand implements Callable<Integer> {
     return Figures.decimals(millis, millis < 10 ? 2 : 1);
   }
 
-  private int compare() throws IOException {
+  private void compare() throws IOException {
     if (!Files.isDirectory(path)) {
       throw UserError.badInput("--reference needs a directory, but " + path + " is not one.");
     }
@@ -169,13 +165,12 @@ final class ModelCheckCommand implements Callable<Integer> {
       throw UserError.badInput("There is no .onnx file in " + path + ".");
     }
     TextTable table = new TextTable(1, "file", "outputs", "losses", "parameters", "");
-    boolean allAgree = true;
     for (Path file : files) {
       String name = file.getFileName().toString();
       Path results = file.resolveSibling(name.replace(ONNX, ".npz"));
       try {
         ReferenceCheck check = ReferenceCheck.of(file, results);
-        allAgree &= check.agrees();
+        failed |= !check.agrees();
         table.row(
             name,
             difference(OptionalDouble.of(check.outputs())),
@@ -183,13 +178,12 @@ final class ModelCheckCommand implements Callable<Integer> {
             difference(check.parameters()),
             check.agrees() ? "agrees" : "DIFFERS");
       } catch (DataFormatException e) {
-        allAgree = false;
+        failed = true;
         table.row(name, "", "", "", "refused");
-        spec.commandLine().getErr().println(e.getMessage());
+        err.println(e.getMessage());
       }
     }
-    table.print(spec.commandLine().getOut());
-    return allAgree ? 0 : UserError.FAILED;
+    table.print(out);
   }
 
   private static String difference(OptionalDouble difference) {

@@ -10,20 +10,16 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice model}: models in files. */
 @Command(
@@ -34,7 +30,7 @@ final class ModelCommand {
 
   /** {@code coppice model export}. */
   @Command(name = "export", mixinStandardHelpOptions = true, sortOptions = false)
-  static final class Export implements Callable<Integer> {
+  static final class Export extends Subcommand {
 
     @Parameters(index = "0", arity = "0..1", paramLabel = "RUN")
     private String runId;
@@ -46,7 +42,7 @@ final class ModelCommand {
     private Integer round;
 
     @Option(names = "--out", paramLabel = "FILE", required = true)
-    private Path out;
+    private Path file;
 
     @Option(names = "--full-size")
     private boolean fullSize;
@@ -57,23 +53,19 @@ final class ModelCommand {
     @Option(names = "--bare")
     private boolean bare;
 
-    @Spec private CommandSpec spec;
-
     @Override
-    public Integer call() throws Exception {
-      UserError.checkWritable("--out", out);
-      if (!out.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
-        throw UserError.badInput("--out is " + out + "; its name must end in .onnx.");
+    void execute() throws Exception {
+      UserError.checkWritable("--out", file);
+      if (!file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
+        throw UserError.badInput("--out is " + file + "; its name must end in .onnx.");
       }
       TrainedModel model;
       try (OpenLog open = log.open()) {
         model = LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
       }
       write(fullSize ? model : CompactModel.of(model));
-      PrintWriter output = spec.commandLine().getOut();
-      output.println(LoggedModel.sentence(model));
-      output.println(sizes(model));
-      return 0;
+      out.println(LoggedModel.sentence(model));
+      out.println(sizes(model));
     }
 
     private void write(TrainedModel model) {
@@ -86,19 +78,19 @@ final class ModelCommand {
       }
       try {
         String version = CoppiceVersion.read();
-        WholeFile.write(out, part -> OnnxFile.write(model, version, part, variants));
+        WholeFile.write(file, part -> OnnxFile.write(model, version, part, variants));
       } catch (IllegalArgumentException e) {
         throw UserError.badInput(e, e.getMessage());
       } catch (IOException e) {
-        throw UserError.failed(e, "The model cannot be written to " + out + ": " + e.getMessage());
+        throw UserError.failed(e, "The model cannot be written to " + file + ": " + e.getMessage());
       }
     }
 
     private String sizes(TrainedModel model) throws IOException {
-      long bytes = Files.size(out);
+      long bytes = Files.size(file);
       return String.format(
           "%s has %s, %s %% of the dense float32 model (%s).",
-          out,
+          file,
           Figures.bytes(bytes),
           Figures.decimals(100.0 * bytes / model.denseBytes(), 1),
           Figures.bytes(model.denseBytes()));

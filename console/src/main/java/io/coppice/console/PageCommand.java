@@ -6,22 +6,18 @@ import io.coppice.page.web.PageAccess;
 import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice page}: the runs of a log, live in a browser. */
 @Command(name = "page", mixinStandardHelpOptions = true)
-final class PageCommand implements Callable<Integer> {
+final class PageCommand extends Subcommand {
 
   private static final int SHORTEST_TOKEN = 16;
 
@@ -43,19 +39,15 @@ final class PageCommand implements Callable<Integer> {
   @Option(names = "--name", paramLabel = "HOST")
   private List<String> names = List.of();
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     PageAccess access = access();
-    PrintWriter out = spec.commandLine().getOut();
     try (StopSignal stop = new StopSignal();
-        OpenLog open = stop.untilThere(spec.commandLine().getErr(), log::open);
+        OpenLog open = stop.untilThere(err, log::open);
         PageServer page = new PageServer(open.log(), access, listen, port)) {
       out.printf("The page is at %s%nCtrl-C ends it.%n", page.address());
       stop.await();
     }
-    return 0;
   }
 
   private PageAccess access() {

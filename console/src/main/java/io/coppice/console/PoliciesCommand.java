@@ -1,21 +1,14 @@
 package io.coppice.console;
 
 import io.coppice.run.policy.MaskPolicy;
-import java.io.PrintWriter;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice policies}: lists the pruning policies. */
 @Command(name = "policies", mixinStandardHelpOptions = true)
-final class PoliciesCommand implements Callable<Integer> {
-
-  @Spec private CommandSpec spec;
+final class PoliciesCommand extends Subcommand {
 
   @Override
-  public Integer call() {
-    PrintWriter out = spec.commandLine().getOut();
+  void execute() {
     for (MaskPolicy policy : MaskPolicy.all()) {
       String takesOver =
           switch (policy.inherits()) {
@@ -25,6 +18,5 @@ final class PoliciesCommand implements Callable<Integer> {
           };
       out.printf("%-14s %-8s %s%n", policy.name(), takesOver, policy.summary());
     }
-    return 0;
   }
 }

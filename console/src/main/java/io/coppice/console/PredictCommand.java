@@ -13,15 +13,12 @@ import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Help.Visibility;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice predict}: classifies test data or new pictures with a model. */
 @Command(
@@ -29,7 +26,7 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     showDefaultValues = true,
     sortOptions = false)
-final class PredictCommand implements Callable<Integer> {
+final class PredictCommand extends Subcommand {
 
   /** A model in a file. */
   static final class ModelFile {
@@ -70,10 +67,8 @@ final class PredictCommand implements Callable<Integer> {
   @Option(names = "--predictions", paramLabel = "FILE.csv")
   private Path predictions;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     batches.forEach(batch -> checkPositive("--batch", batch));
     if (images != null) {
       checkPositive("--images", images);
@@ -86,22 +81,17 @@ final class PredictCommand implements Callable<Integer> {
     }
     if (frames != null) {
       List.of("--data", "--batch", "--report").forEach(this::checkUnusedWithFrames);
-      new FramePrediction(readModel(), spec.commandLine().getOut())
+      new FramePrediction(readModel(), out)
           .run(
               frames,
               images == null ? Integer.MAX_VALUE : images,
               Optional.ofNullable(predictions));
-      return 0;
+      return;
     }
     Dataset found = readData();
     TrainedModel model = readModel();
-    new Prediction(model, fit(found, model), found.leftOutRows(), spec.commandLine().getErr())
-        .run(
-            batches,
-            Optional.ofNullable(report),
-            Optional.ofNullable(predictions),
-            spec.commandLine().getOut());
-    return 0;
+    new Prediction(model, fit(found, model), found.leftOutRows(), err)
+        .run(batches, Optional.ofNullable(report), Optional.ofNullable(predictions), out);
   }
 
   private void checkUnusedWithFrames(String option) {

@@ -22,21 +22,17 @@ import io.coppice.run.user.UserError;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice result}. */
 @Command(name = "result", mixinStandardHelpOptions = true, sortOptions = false)
-final class ResultCommand implements Callable<Integer> {
+final class ResultCommand extends Subcommand {
 
   @Parameters(arity = "0..1", paramLabel = "RUN")
   private String runId;
@@ -45,16 +41,13 @@ final class ResultCommand implements Callable<Integer> {
   private Path data;
 
   @Option(names = "--out", paramLabel = "DIR")
-  private Path out;
+  private Path target;
 
   @ArgGroup(exclusive = true)
   private LogOption.Either log = new LogOption.Either();
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter to = spec.commandLine().getOut();
+  void execute() throws Exception {
     try (OpenLog open = log.open()) {
       RunView view = finished(open);
       RunDefinition run = view.run();
@@ -73,32 +66,31 @@ final class ResultCommand implements Callable<Integer> {
               .map(
                   path ->
                       UserError.reading("--data", () -> run.fit(Datasets.open(path, Split.TEST))));
-      Path directory = Optional.ofNullable(out).orElse(Path.of(run.id()));
+      Path directory = Optional.ofNullable(target).orElse(Path.of(run.id()));
       if (Files.exists(directory)) {
         throw UserError.badInput(
             directory + " exists already: remove it, or choose another directory with --out.");
       }
       String seal = verify(open, run, directory);
       Optional<RoundProgress> best = view.bestRound();
-      to.printf("Run %s is verified. Its seal is %s.%n", run.id(), seal);
+      out.printf("Run %s is verified. Its seal is %s.%n", run.id(), seal);
       if (!run.isComputable()) {
-        explainWeights(view, best, directory.resolve("proof"), to);
-        return 0;
+        explainWeights(view, best, directory.resolve("proof"));
+        return;
       }
       TrainedModel model = LoggedModel.find(open, run, best.map(RoundProgress::round));
       Path file = directory.resolve("model.onnx");
       OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), file);
-      to.printf(
+      out.printf(
           "%s: the best %smodel, after round %d%s, density %s.%n",
           file,
           model.mask().density() < 1 ? "pruned " : "",
           model.round(),
           verdict(best),
           Figures.decimals(model.mask().density(), 4));
-      to.printf("%s: everything that proves it.%n", directory.resolve("proof"));
-      own.ifPresent(samples -> test(model, samples, to));
+      out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
+      own.ifPresent(samples -> test(model, samples));
     }
-    return 0;
   }
 
   private static String verdict(Optional<RoundProgress> best) {
@@ -106,10 +98,9 @@ final class ResultCommand implements Callable<Integer> {
   }
 
   /** Only PyTorch can compute such a network, so it also gives it the weights. */
-  private static void explainWeights(
-      RunView view, Optional<RoundProgress> best, Path proof, PrintWriter to) {
+  private void explainWeights(RunView view, Optional<RoundProgress> best, Path proof) {
     int round = best.map(RoundProgress::round).orElse(view.lastClosedRound());
-    to.printf(
+    out.printf(
         "The %s model is that after round %d%s. %s has its weights, and everything that proves it."
             + " In Python:%n  coppice.open(\"%s\").load(model, %d)%n",
         best.isPresent() ? "best" : "last", round, verdict(best), proof, proof, round);
@@ -136,7 +127,7 @@ final class ResultCommand implements Callable<Integer> {
   private String verify(OpenLog open, RunDefinition run, Path directory)
       throws InterruptedException, IOException {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
-        ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "verifying")) {
+        ProgressLine line = new ProgressLine(err, "verifying")) {
       double rounds = run.lastRound() - run.firstRound() + 1.0;
       Verification result =
           new RunVerifier(
@@ -153,17 +144,17 @@ final class ResultCommand implements Callable<Integer> {
       new BundleWriter(evidence, "the log", CoppiceVersion.read())
           .write(run, directory.resolve("proof"), line::show);
       line.wipe();
-      result.link().ifPresent(spec.commandLine().getOut()::println);
+      result.link().ifPresent(out::println);
       return result.head();
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, e.getMessage());
     }
   }
 
-  private void test(TrainedModel model, Dataset samples, PrintWriter to) {
+  private void test(TrainedModel model, Dataset samples) {
     try (Evaluator evaluator = new Evaluator(model.architecture(), model.loss())) {
       Evaluation result = evaluator.evaluate(model.parameters(), model.mask(), samples);
-      to.printf(
+      out.printf(
           "On %s, only for you: %s, %s.%n",
           data,
           result.answers() instanceof NumberAnswers numbers

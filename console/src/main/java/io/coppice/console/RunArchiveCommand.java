@@ -1,6 +1,5 @@
 package io.coppice.console;
 
-import java.util.HashSet;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleEvidence;
@@ -20,33 +19,30 @@ import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.Topic;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.common.TopicPartition;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /**
  * {@code coppice run archive}. Kafka deletes only the start of a partition, and runs share
  * partitions. So a record goes when its run and the runs of all records before it are archived.
  */
 @Command(name = "archive", mixinStandardHelpOptions = true)
-final class RunArchiveCommand implements Callable<Integer> {
+final class RunArchiveCommand extends Subcommand {
 
   @Parameters(paramLabel = "RUN")
   private String runId;
@@ -55,18 +51,16 @@ final class RunArchiveCommand implements Callable<Integer> {
   private Path archive;
 
   @Option(names = "--end-series")
-private boolean endsSeries;
+  private boolean endsSeries;
 
-@ArgGroup(exclusive = false)
+  @ArgGroup(exclusive = false)
   private ClusterOptions cluster = new ClusterOptions();
-
-  @Spec private CommandSpec spec;
 
   private final Set<String> inTheWay = new TreeSet<>();
   private long bytes;
 
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     cluster.checkOperator();
     Log log = cluster.open();
     RunDefinition run = RunArgument.find(log, runId);
@@ -76,12 +70,14 @@ private boolean endsSeries;
       throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
     }
     if (inUse(all).contains(runId)) {
-throw UserError.failed("Partners need run %s for '--from last'; archive it when the next run is finished.", runId);
-}
-if (!endsSeries && !view.isArchived() && Continuation.needed(all).contains(runId)) {
-throw UserError.failed("Run %s is the last of its series; add --end-series if nobody will continue it.", runId);
-}
-    PrintWriter out = spec.commandLine().getOut();
+      throw UserError.failed(
+          "Partners need run %s for '--from last'; archive it when the next run is finished.",
+          runId);
+    }
+    if (!endsSeries && !view.isArchived() && Continuation.needed(all).contains(runId)) {
+      throw UserError.failed(
+          "Run %s is the last of its series; add --end-series if nobody will continue it.", runId);
+    }
     if (!Files.exists(receipt(view))) {
       export(log, view);
       out.printf(
@@ -94,7 +90,7 @@ throw UserError.failed("Run %s is the last of its series; add --end-series if no
             .map(one -> one.run().id())
             .collect(Collectors.toCollection(HashSet::new));
     archived.removeAll(inUse(RunView.of(log, log.runs()))); // a run may have started meanwhile
-delete(log, archived);
+    delete(log, archived);
     out.printf(
         "Deleted from the log: %s. The brokers remove their files within minutes.%n",
         Figures.bytes(bytes));
@@ -105,18 +101,19 @@ delete(log, archived);
         .forEach(
             other ->
                 out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive));
-    return 0;
   }
 
   /** The newest run with a model, and those that unfinished runs continue. */
-private static Set<String> inUse(List<RunView> all) {
-Set<String> ids = new HashSet<>();
-Continuation.newest(all).ifPresent(view -> ids.add(view.run().id()));
-all.stream().filter(view -> view.finished().isEmpty()).forEach(view -> Continuation.from(view.run()).ifPresent(from -> ids.add(from.getRun())));
-return ids;
-}
+  private static Set<String> inUse(List<RunView> all) {
+    Set<String> ids = new HashSet<>();
+    Continuation.newest(all).ifPresent(view -> ids.add(view.run().id()));
+    all.stream()
+        .filter(view -> view.finished().isEmpty())
+        .forEach(view -> Continuation.from(view.run()).ifPresent(from -> ids.add(from.getRun())));
+    return ids;
+  }
 
-/**
+  /**
    * Exists if a run's bundle was verified, wherever that is now. The log says so, too, but agents
    * could forge that record.
    */
@@ -128,7 +125,7 @@ return ids;
   private void export(Log log, RunView view) throws IOException, InterruptedException {
     Path bundle = archive.resolve(runId);
     try (KafkaEvidence evidence = new KafkaEvidence(log);
-        ProgressLine line = new ProgressLine(spec.commandLine().getErr(), "export")) {
+        ProgressLine line = new ProgressLine(err, "export")) {
       if (!Files.exists(bundle.resolve(BundleManifest.FILE))) {
         new BundleWriter(evidence, "the log", CoppiceVersion.read())
             .write(view.run(), bundle, line::show);

@@ -6,18 +6,14 @@ import io.coppice.console.LogOption.OpenLog;
 import io.coppice.console.runs.StatusText;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
-import java.io.PrintWriter;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice run list}. */
 @Command(name = "list", mixinStandardHelpOptions = true)
-final class RunListCommand implements Callable<Integer> {
+final class RunListCommand extends Subcommand {
 
   @ArgGroup(exclusive = true)
   private LogOption.Either log = new LogOption.Either();
@@ -25,11 +21,8 @@ final class RunListCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter out = spec.commandLine().getOut();
+  void execute() throws Exception {
     try (OpenLog open = log.open()) {
       List<RunView> runs = RunView.of(open.log(), open.log().runs()).reversed();
       if (json) {
@@ -42,6 +35,5 @@ final class RunListCommand implements Callable<Integer> {
         new StatusText(out).print(runs);
       }
     }
-    return 0;
   }
 }

@@ -9,36 +9,28 @@ import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.keys.PublicKeys;
-import java.io.PrintWriter;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice run show}: what partners agree to. */
 @Command(name = "show", mixinStandardHelpOptions = true)
-final class RunShowCommand implements Callable<Integer> {
+final class RunShowCommand extends Subcommand {
 
   @Mixin private RunArgument run;
 
   @ArgGroup(exclusive = true)
   private LogOption.Either log = new LogOption.Either();
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter out = spec.commandLine().getOut();
+  void execute() throws Exception {
     try (OpenLog open = log.open()) {
-      print(run.find(open.log()).definition(), out);
+      print(run.find(open.log()).definition());
     }
-    return 0;
   }
 
-  private static void print(TrainingRun definition, PrintWriter out) {
+  private void print(TrainingRun definition) {
     out.printf(
         "Run %s is %s.%n%n",
         definition.getRunId(),
@@ -53,7 +45,7 @@ final class RunShowCommand implements Callable<Integer> {
     }
     settings.print(out);
     if (definition.getPrivacy() != null) {
-      print(definition.getPrivacy().getPartners(), definition.getTrustedKeys(), out);
+      print(definition.getPrivacy().getPartners(), definition.getTrustedKeys());
     }
     if (definition.getModel() != null) {
       EarlierRound from = definition.getModel().getFrom();
@@ -69,7 +61,7 @@ final class RunShowCommand implements Callable<Integer> {
         digest, definition.getRunId(), digest);
   }
 
-  private static void print(List<Partner> partners, List<TrustedKey> agents, PrintWriter out) {
+  private void print(List<Partner> partners, List<TrustedKey> agents) {
     out.println();
     TextTable table = new TextTable(2, "partner", "fingerprint of its key", "agents");
     for (Partner partner : partners) {

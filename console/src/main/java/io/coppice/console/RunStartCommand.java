@@ -22,7 +22,6 @@ import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import io.coppice.service.TopicOptions;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -31,18 +30,15 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice run start}. */
 @Command(name = "start", mixinStandardHelpOptions = true, modelTransformer = RunOptions.class)
-final class RunStartCommand implements Callable<Integer> {
+final class RunStartCommand extends Subcommand {
 
   private static final DateTimeFormatter NEW_ID =
       DateTimeFormatter.ofPattern("'run-'yyyyMMdd-HHmmss");
@@ -73,8 +69,6 @@ final class RunStartCommand implements Callable<Integer> {
 
   @Mixin private TopicOptions topics;
 
-  @Spec private CommandSpec spec;
-
   /** What a person should know about the data. */
   private final List<String> notes = new ArrayList<>();
 
@@ -82,13 +76,12 @@ final class RunStartCommand implements Callable<Integer> {
   private List<Choice> choices = List.of();
 
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     RunDraft draft = RunOptions.draft(spec).orElse("privacy", "true");
     Optional<Coalition> coalition = Coalition.find(directory);
     if (runId != null) {
       draft.option("--run", "run", runId);
     }
-    PrintWriter out = spec.commandLine().getOut();
     if (coalition.isPresent() && !dryRun) {
       CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
     }
@@ -118,16 +111,16 @@ final class RunStartCommand implements Callable<Integer> {
     DataDefaults.explain(choices, out);
     if (dryRun) {
       out.println("The definition is valid:");
-      describe(run, out);
-      return 0;
+      describe(run);
+      return;
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
     Log log = Log.of(cluster.config());
     if (coalition.isPresent() && log.find(Optional.of(run.getRunId())).isEmpty()) {
-      nameTestData(coalition.get(), RunDefinition.of(run, 0), out);
+      nameTestData(coalition.get(), RunDefinition.of(run, 0));
     }
     try (StopSignal stop = new StopSignal()) {
-      RunDefinition defined = define(log, weights, run, out);
+      RunDefinition defined = define(log, weights, run);
       if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
         out.printf(
             "The run is finished. To get its model:%n  coppice model export %s --out"
@@ -140,12 +133,10 @@ final class RunStartCommand implements Callable<Integer> {
         out.printf("%nTo watch it:%n  coppice run watch %s%s%n", defined.id(), cluster.given());
       }
     }
-    return 0;
   }
 
   /** A run that continues is tested like the one before it, unless there are newer data. */
-  private void nameTestData(Coalition coalition, RunDefinition run, PrintWriter out)
-      throws IOException {
+  private void nameTestData(Coalition coalition, RunDefinition run) throws IOException {
     Optional<Path> test =
         Optional.ofNullable(data)
             .or(
@@ -196,8 +187,7 @@ final class RunStartCommand implements Callable<Integer> {
     }
   }
 
-  private RunDefinition define(
-      Log log, IntFunction<List<CheckpointShard>> weights, TrainingRun run, PrintWriter out)
+  private RunDefinition define(Log log, IntFunction<List<CheckpointShard>> weights, TrainingRun run)
       throws InterruptedException {
     Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
     if (existing.isPresent()) {
@@ -207,7 +197,7 @@ final class RunStartCommand implements Callable<Integer> {
     }
     RunDefinition defined = log.define(run, weights);
     out.printf("Run %s is defined.%n", defined.id());
-    describe(run, out);
+    describe(run);
     out.printf(
         "%nIt starts when %d agents have joined.%n", run.getParticipation().getExpectedAgents());
     return defined;
@@ -228,7 +218,7 @@ final class RunStartCommand implements Callable<Integer> {
             });
   }
 
-  private static void describe(TrainingRun run, PrintWriter out) {
+  private void describe(TrainingRun run) {
     SettingsText.description(run).forEach((label, text) -> out.printf("  %-12s%s%n", label, text));
   }
 }

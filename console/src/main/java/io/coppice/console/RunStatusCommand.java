@@ -5,20 +5,16 @@ import io.coppice.console.runs.StatusText;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
-import java.io.PrintWriter;
 import java.time.Instant;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice run status}. */
 @Command(name = "status", mixinStandardHelpOptions = true)
-final class RunStatusCommand implements Callable<Integer> {
+final class RunStatusCommand extends Subcommand {
 
   @Mixin private RunArgument run;
 
@@ -28,11 +24,8 @@ final class RunStatusCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter out = spec.commandLine().getOut();
+  void execute() throws Exception {
     try (OpenLog open = log.open();
         RunView view = new RunView(open.log(), run.find(open.log())).readHistory()) {
       Optional<OpenRound> round = OpenRound.read(open.log(), view);
@@ -42,6 +35,5 @@ final class RunStatusCommand implements Callable<Integer> {
         new StatusText(out).print(view, round, Instant.now());
       }
     }
-    return 0;
   }
 }

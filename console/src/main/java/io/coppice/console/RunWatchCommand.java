@@ -8,33 +8,26 @@ import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import java.io.PrintWriter;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice run watch}. */
 @Command(name = "watch", mixinStandardHelpOptions = true)
-final class RunWatchCommand implements Callable<Integer> {
+final class RunWatchCommand extends Subcommand {
 
   @Mixin private RunArgument run;
 
   @ArgGroup(exclusive = false)
   private ClusterOptions cluster = new ClusterOptions();
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter err = spec.commandLine().getErr();
+  void execute() throws Exception {
     try (StopSignal stop = new StopSignal()) {
       Log log = stop.untilThere(err, cluster::open);
       RunDefinition found = stop.untilThere(err, () -> run.find(log));
-      watch(log, found, stop, cluster.given(), spec.commandLine().getOut());
+      watch(log, found, stop, cluster.given(), out);
     }
-    return 0;
   }
 
   /**

@@ -20,20 +20,17 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
-import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jline.utils.AttributedString;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice tail}: the records of the log, decoded. */
 @Command(name = "tail", mixinStandardHelpOptions = true, sortOptions = false)
-final class TailCommand implements Callable<Integer> {
+final class TailCommand extends Subcommand {
 
   private static final Duration POLL = Duration.ofMillis(200);
 
@@ -64,10 +61,8 @@ final class TailCommand implements Callable<Integer> {
   @Option(names = "--json")
   private boolean json;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
+  void execute() throws Exception {
     Collection<Topic> topics = topics();
     Selection selection =
         new Selection(
@@ -78,8 +73,7 @@ final class TailCommand implements Callable<Integer> {
       throw UserError.badInput("--limit is " + limit + "; it must be at least 1.");
     }
     try (StopSignal stop = new StopSignal();
-        OpenLog open =
-            follow ? stop.untilThere(spec.commandLine().getErr(), log::open) : log.open();
+        OpenLog open = follow ? stop.untilThere(err, log::open) : log.open();
         LogReader reader = new LogReader(open.log().cluster())) {
       LogTail tail =
           follow && !fromBeginning
@@ -92,7 +86,6 @@ final class TailCommand implements Callable<Integer> {
       }
       print(tail, open.log().serdes(), selection, format, stop);
     }
-    return 0;
   }
 
   private Collection<Topic> topics() {
@@ -119,7 +112,6 @@ final class TailCommand implements Callable<Integer> {
       Selection selection,
       Function<LogRecord, AttributedString> format,
       StopSignal stop) {
-    PlainWriter out = (PlainWriter) spec.commandLine().getOut();
     long left = limit == null ? Long.MAX_VALUE : limit;
     while ((follow || !tail.hasCaughtUp()) && !stop.isGiven() && !hasGone(out)) {
       for (Entry entry : tail.poll(POLL)) {
