@@ -4,7 +4,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
 import io.coppice.service.Supervised;
-import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
@@ -41,12 +40,6 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
   /** What the agent is doing now. */
   public EdgeAgent.Phase phase() {
     return current().map(EdgeAgent::phase).orElse(EdgeAgent.Phase.WAITING_FOR_RUN);
-  }
-
-  /** Why the agent is stuck, in one sentence; empty while all is well. */
-  @Override
-  public Optional<String> fault() {
-    return current().flatMap(EdgeAgent::refusal).or(super::fault);
   }
 
   /** Whether the agent has ended because its run does not take it; {@link #fault} says why. */

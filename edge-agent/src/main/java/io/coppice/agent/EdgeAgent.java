@@ -61,7 +61,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>{@link #run} returns when the run is finished or refuses this agent, or after {@link #stop}.
  */
-public final class EdgeAgent implements Supervised.Work {
+public final class EdgeAgent extends Supervised.Work {
 
   private static final Logger LOG = LoggerFactory.getLogger(EdgeAgent.class);
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
@@ -88,7 +88,6 @@ public final class EdgeAgent implements Supervised.Work {
   private final AgentMetrics metrics;
   private volatile Phase phase = Phase.WAITING_FOR_RUN;
   private volatile String refusal;
-  private volatile boolean stopped;
 
   /** The agent's own data, as the run numbers and scales them. */
   private AgentData data;
@@ -161,14 +160,9 @@ public final class EdgeAgent implements Supervised.Work {
   }
 
   /** Why the run does not take this agent, in one sentence; empty if it does. */
+  @Override
   public Optional<String> refusal() {
     return Optional.ofNullable(refusal);
-  }
-
-  /** Makes {@link #run} return soon. A round that is being trained is abandoned. */
-  @Override
-  public void stop() {
-    stopped = true;
   }
 
   @Override

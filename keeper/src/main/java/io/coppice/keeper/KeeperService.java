@@ -6,13 +6,11 @@ import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
 import io.coppice.service.RunService;
 import io.coppice.service.Supervised;
-import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,18 +24,6 @@ public final class KeeperService extends RunService {
 
   private final KeeperIdentity identity;
   private final Path directory;
-
-  /** Unblinds one run. */
-  private static final class Worker extends Supervised<RunUnblinder> {
-    Worker(String run, Supplier<RunUnblinder> attempts, Counter failures) {
-      super("keeper-" + run, () -> RunContext.of(run), attempts, failures);
-    }
-
-    @Override
-    public Optional<String> fault() {
-      return current().flatMap(RunUnblinder::refusal).or(super::fault);
-    }
-  }
 
   /**
    * @param directory keeps what must not be lost while a run continues; never restore it from a
@@ -64,6 +50,10 @@ public final class KeeperService extends RunService {
       return List.of();
     }
     return List.of(
-        new Worker(run.id(), () -> new RunUnblinder(log, run, identity, file, meters), failures));
+        new Supervised<>(
+            "keeper-" + run.id(),
+            () -> RunContext.of(run.id()),
+            () -> new RunUnblinder(log, run, identity, file, meters),
+            failures));
   }
 }

@@ -48,7 +48,7 @@ import org.slf4j.LoggerFactory;
  * Unblinds the sums of one private run. It verifies the log while agents train, to know that they
  * have started from the right model. Each answer is in the memory on disk before it is in the log.
  */
-final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
+final class RunUnblinder extends Supervised.Work implements RunFollower.Listener {
 
   private static final Logger LOG = LoggerFactory.getLogger(RunUnblinder.class);
   private static final Duration POLL = Duration.ofMillis(250);
@@ -92,8 +92,6 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
   /** What the operator was told last; null before the first time. */
   private Optional<AbsenceReason> told;
 
-  private volatile boolean stopped;
-
   /**
    * @param file the keeper's memory of this run
    */
@@ -107,17 +105,13 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
   }
 
   /** Why a sum stays blinded, in one sentence; empty while all is well. */
-  Optional<String> refusal() {
+  @Override
+  public Optional<String> refusal() {
     return objection().map(Objection::sentence);
   }
 
   private Optional<Objection> objection() {
     return Optional.ofNullable(refusal).or(() -> question);
-  }
-
-  @Override
-  public void stop() {
-    stopped = true;
   }
 
   @Override
@@ -169,7 +163,7 @@ final class RunUnblinder implements Supervised.Work, RunFollower.Listener {
       Absence.tell(writer, log, run, identity.name(), reason, identity.key().getPrivate());
       writer.commit();
       told = reason;
-refusal().ifPresent(LOG::warn);
+      refusal().ifPresent(LOG::warn);
     }
   }
 
@@ -293,7 +287,6 @@ refusal().ifPresent(LOG::warn);
             String.format(
                 "Keeper %s does not unblind round %d of run %s: %s",
                 identity.name(), round, run.id(), because.replaceFirst("([^.])$", "$1.")));
-    
   }
 
   private UpdateRecords unblinding(
@@ -369,7 +362,6 @@ refusal().ifPresent(LOG::warn);
                   "The memory of keeper %s is older than run %s: it is from a backup, or another"
                       + " process has answered for it. Start a new run.",
                   identity.name(), run.id()));
-      
     }
   }
 

@@ -124,7 +124,7 @@ final class CentralEvaluator extends RunWorker {
   private void evaluateIfDue(int round) {
     boolean isLast =
         round >= 0 && follower.state().isOver() && round == follower.state().lastRound();
-    if (!(isLast || run.isEvaluated(round)) || isStopped() || !evaluated.add(round)) {
+    if (!(isLast || run.isEvaluated(round)) || stopped || !evaluated.add(round)) {
       return;
     }
     try (RunContext _ = RunContext.of(run.id(), round)) {

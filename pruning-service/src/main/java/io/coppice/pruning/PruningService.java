@@ -112,10 +112,9 @@ public final class PruningService extends RunService {
   }
 
   /** Follows the topic {@code runs} as a member of the group that shares the runs. */
-  private final class GroupMember implements Supervised.Work, ConsumerRebalanceListener {
+  private final class GroupMember extends Supervised.Work implements ConsumerRebalanceListener {
     private KafkaConsumer<String, byte[]> consumer;
     private int partitions;
-    private volatile boolean stopped;
 
     @Override
     public void run() {
@@ -141,11 +140,6 @@ public final class PruningService extends RunService {
         ready = false;
         forget(runs());
       }
-    }
-
-    @Override
-    public void stop() {
-      stopped = true;
     }
 
     @Override

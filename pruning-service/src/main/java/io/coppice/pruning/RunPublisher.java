@@ -161,7 +161,7 @@ final class RunPublisher extends RunWorker {
         parameters.length,
         percent(initial));
     // Until the follower has read this back it would be published again.
-    while (!isStopped() && follower.fold().newestMask() == null) {
+    while (!stopped && follower.fold().newestMask() == null) {
       follower.poll(Duration.ofMillis(250));
     }
   }

@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * for every run in the log, finished ones too. Each holds a model and what it has read ahead, so
  * without the limit the heap would have to grow with the log.
  */
-abstract class RunWorker implements Supervised.Work, RunFollower.Listener {
+abstract class RunWorker extends Supervised.Work implements RunFollower.Listener {
 
   /** Enough that short runs need not wait for a long one. */
   static final int HISTORY_READERS = 4;
@@ -29,7 +29,6 @@ abstract class RunWorker implements Supervised.Work, RunFollower.Listener {
   final PruningMetrics metrics;
   private final Semaphore historyReaders;
   private boolean readsHistory;
-  private volatile boolean stopped;
 
   TransactionalWriter writer;
   RunFollower follower;
@@ -97,13 +96,4 @@ abstract class RunWorker implements Supervised.Work, RunFollower.Listener {
 
   /** Whether a finished run needs nothing more. */
   abstract boolean isDone();
-
-  final boolean isStopped() {
-    return stopped;
-  }
-
-  @Override
-  public final void stop() {
-    stopped = true;
-  }
 }

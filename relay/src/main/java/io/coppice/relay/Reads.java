@@ -60,19 +60,13 @@ final class Reads implements AutoCloseable {
   }
 
   /** Follows the log from where the last attempt has stopped. */
-  private final class Follower implements Supervised.Work {
-    private volatile boolean stopped;
+  private final class Follower extends Supervised.Work {
 
     @Override
     public void run() {
       try (RecordSource source = kafka.source()) {
         tail.follow(source, () -> stopped);
       }
-    }
-
-    @Override
-    public void stop() {
-      stopped = true;
     }
   }
 

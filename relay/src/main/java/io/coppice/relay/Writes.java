@@ -186,8 +186,7 @@ final class Writes implements AutoCloseable {
   }
 
   /** Writes what waits. A new one aborts the transaction that the old one has left open. */
-  private final class Writer implements Supervised.Work {
-    private volatile boolean stopped;
+  private final class Writer extends Supervised.Work {
 
     @Override
     public void run() {
@@ -234,11 +233,6 @@ final class Writes implements AutoCloseable {
         batch.forEach(commit -> commit.done().completeExceptionally(e));
         throw e;
       }
-    }
-
-    @Override
-    public void stop() {
-      stopped = true;
     }
   }
 

@@ -152,8 +152,7 @@ public abstract class RunService implements Service {
   }
 
   /** Follows the topic {@code runs}. */
-  private final class Finder implements Supervised.Work {
-    private volatile boolean stopped;
+  private final class Finder extends Supervised.Work {
 
     @Override
     public void run() {
@@ -167,11 +166,6 @@ public abstract class RunService implements Service {
           }
         }
       }
-    }
-
-    @Override
-    public void stop() {
-      stopped = true;
     }
   }
 }

@@ -20,9 +20,19 @@ public class Supervised<W extends Supervised.Work> implements AutoCloseable {
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   /** One attempt. */
-  public interface Work extends Runnable {
+  public abstract static class Work implements Runnable {
+
+    protected volatile boolean stopped;
+
     /** Makes {@link #run} return soon. */
-    void stop();
+    public void stop() {
+      stopped = true;
+    }
+
+    /** Why it refuses to work. Starting over would not help. */
+    public Optional<String> refusal() {
+      return Optional.empty();
+    }
   }
 
   private final Thread thread;
@@ -97,7 +107,7 @@ public class Supervised<W extends Supervised.Work> implements AutoCloseable {
 
   /** Why the last attempt failed, in one sentence; empty while the work is being done. */
   public Optional<String> fault() {
-    return Optional.ofNullable(fault);
+    return current().flatMap(Work::refusal).or(() -> Optional.ofNullable(fault));
   }
 
   /** Whether there is work left. */

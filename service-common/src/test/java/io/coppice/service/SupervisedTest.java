@@ -20,10 +20,10 @@ class SupervisedTest {
   private final List<Attempt> attempts = new CopyOnWriteArrayList<>();
 
   /** Fails at first; the second one works until it is stopped. */
-  private final class Attempt implements Supervised.Work {
+  private final class Attempt extends Supervised.Work {
     private final boolean fails = attempts.isEmpty();
     private final CountDownLatch begun = new CountDownLatch(1);
-    private final CountDownLatch stopped = new CountDownLatch(1);
+    private final CountDownLatch released = new CountDownLatch(1);
     private String run;
 
     private Attempt() {
@@ -38,7 +38,7 @@ class SupervisedTest {
         throw new IllegalStateException("The link is down.");
       }
       try {
-        stopped.await();
+        released.await();
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -46,7 +46,7 @@ class SupervisedTest {
 
     @Override
     public void stop() {
-      stopped.countDown();
+      released.countDown();
     }
   }
 

@@ -81,10 +81,9 @@ public final class LiveLog implements AutoCloseable {
   }
 
   /** Reads the log once, from its start. After a failure, a new follower starts from nothing. */
-  private final class Follower implements Supervised.Work {
+  private final class Follower extends Supervised.Work {
     private final LiveRuns state = new LiveRuns(masks);
     private long entries;
-    private volatile boolean stopped;
 
     @Override
     public void run() {
@@ -126,11 +125,6 @@ public final class LiveLog implements AutoCloseable {
       RunRecords.definition(entry, log.serdes(), reader.partitions(Topic.RUNS), new IgnoredLog())
           .filter(run -> !state.has(run.id()))
           .ifPresent(run -> state.add(new RunView(log.serdes(), run, reader)));
-    }
-
-    @Override
-    public void stop() {
-      stopped = true;
     }
   }
 }
