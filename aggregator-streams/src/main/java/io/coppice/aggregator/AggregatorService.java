@@ -3,6 +3,7 @@ package io.coppice.aggregator;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.shards.KafkaUpdateLog;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.Topic;
@@ -251,10 +252,7 @@ public final class AggregatorService implements Service {
 
   /** The innermost message says what happened. */
   private static String sentence(Throwable error) {
-    Throwable innermost = error;
-    while (innermost.getCause() != null) {
-      innermost = innermost.getCause();
-    }
+    Throwable innermost = Failures.root(error);
     return innermost.getMessage() == null ? innermost.toString() : innermost.getMessage();
   }
 }

@@ -16,6 +16,7 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.service.ClusterOptions;
@@ -210,12 +211,10 @@ final class RunStartCommand extends Subcommand {
           "Run %s already exists: choose another id with --run, or add --if-absent to keep it.",
           existing.id());
     }
-    SettingsText.difference(existing.definition(), run)
-        .ifPresent(
-            difference -> {
-              throw UserError.badInput(
-                  "Run %s already exists, with %s.", existing.id(), difference);
-            });
+    Failures.throwIf(
+        SettingsText.difference(existing.definition(), run),
+        difference ->
+            UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }
 
   private void describe(TrainingRun run) {

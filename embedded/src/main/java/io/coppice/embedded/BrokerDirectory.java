@@ -1,5 +1,6 @@
 package io.coppice.embedded;
 
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LockFile;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -46,12 +47,7 @@ final class BrokerDirectory implements AutoCloseable {
     Path absolute = path.toAbsolutePath().normalize();
     BrokerDirectory directory = new BrokerDirectory(absolute, lock(absolute));
     try {
-      directory
-          .diskFault()
-          .ifPresent(
-              fault -> {
-                throw new EmbeddedClusterException(fault);
-              });
+      Failures.throwIf(directory.diskFault(), EmbeddedClusterException::new);
       if (Files.exists(absolute.resolve(FORMATTED_FILE))) {
         directory.checkVersion();
       } else {

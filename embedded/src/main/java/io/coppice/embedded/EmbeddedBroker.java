@@ -1,5 +1,6 @@
 package io.coppice.embedded;
 
+import io.coppice.schemas.Failures;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -214,10 +215,7 @@ public final class EmbeddedBroker implements AutoCloseable {
   }
 
   private static String rootMessage(Throwable failure) {
-    Throwable root = failure;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
+    Throwable root = Failures.root(failure);
     return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
   }
 }

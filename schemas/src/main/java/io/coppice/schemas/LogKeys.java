@@ -38,11 +38,7 @@ public final class LogKeys {
    * @throws IllegalArgumentException if an id is not allowed
    */
   public static void checkName(String what, String id) {
-    nameFault(what, id)
-        .ifPresent(
-            fault -> {
-              throw new IllegalArgumentException(fault);
-            });
+    Failures.throwIf(nameFault(what, id), IllegalArgumentException::new);
   }
 
   /** Whether a key belongs to a run: it is the run id, maybe followed by a slash and more. */

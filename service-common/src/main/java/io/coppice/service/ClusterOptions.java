@@ -6,6 +6,7 @@ import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -191,11 +192,7 @@ public final class ClusterOptions extends BrokerOptions {
 
   /** The root cause, without the full stop that only some of Kafka's messages have. */
   private static String rootMessage(Throwable failure) {
-    Throwable root = failure;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
-    return String.valueOf(root.getMessage()).replaceFirst("\\.+$", "");
+    return String.valueOf(Failures.root(failure).getMessage()).replaceFirst("\\.+$", "");
   }
 
   @Override

@@ -30,6 +30,7 @@ import io.coppice.run.privacy.LocalPartners;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -192,13 +193,12 @@ public final class Federation implements AutoCloseable {
     if (existing.isEmpty()) {
       return log.define(run, draft.weights(run));
     }
-    SettingsText.difference(existing.get().definition(), run)
-        .ifPresent(
-            setting -> {
-              throw UserError.badInput(
-                  "%s run %s with %s: give the same options as then, or another %s.",
-                  place, run.getRunId(), setting, option);
-            });
+    Failures.throwIf(
+        SettingsText.difference(existing.get().definition(), run),
+        setting ->
+            UserError.badInput(
+                "%s run %s with %s: give the same options as then, or another %s.",
+                place, run.getRunId(), setting, option));
     return existing.get();
   }
 
@@ -307,32 +307,25 @@ public final class Federation implements AutoCloseable {
 
   /** Fails if waiting longer would not help. */
   private void checkHealth(RunView view, List<AgentRunner> agents) {
-    cluster
-        .flatMap(EmbeddedCluster::diskFault)
-        .ifPresent(
-            fault -> {
-              throw UserError.failed(fault);
-            });
+    Failures.throwIf(cluster.flatMap(EmbeddedCluster::diskFault), UserError::failed);
     if (!aggregator.health().alive()) {
       throw UserError.failed(
           "The aggregator has stopped; " + directory.resolve(LocalData.LOG_FILE) + " says why.");
     }
-    agents.stream()
-        .filter(agent -> agent.isRefused() || agent.failures() >= ATTEMPTS)
-        .map(agent -> agent.fault().orElse("An agent fails again and again."))
-        .findFirst()
-        .or(() -> pruning.faults().stream().findFirst())
-        .or(() -> keepers.stream().flatMap(k -> k.faults().stream()).findFirst())
-        .or(() -> view.stuckBecause().map(Federation::sentence))
-        .or(
-            () ->
-                view.standing() == RunView.Standing.VOID
-                    ? Optional.of(RunStatus.of(view) + ". " + RunStatus.of(view).next())
-                    : Optional.empty())
-        .ifPresent(
-            fault -> {
-              throw UserError.failed(fault);
-            });
+    Optional<String> fault =
+        agents.stream()
+            .filter(agent -> agent.isRefused() || agent.failures() >= ATTEMPTS)
+            .map(agent -> agent.fault().orElse("An agent fails again and again."))
+            .findFirst()
+            .or(() -> pruning.faults().stream().findFirst())
+            .or(() -> keepers.stream().flatMap(k -> k.faults().stream()).findFirst())
+            .or(() -> view.stuckBecause().map(Federation::sentence))
+            .or(
+                () ->
+                    view.standing() == RunView.Standing.VOID
+                        ? Optional.of(RunStatus.of(view) + ". " + RunStatus.of(view).next())
+                        : Optional.empty());
+    Failures.throwIf(fault, UserError::failed);
   }
 
   private static String sentence(UpdateRejected first) {

@@ -2,6 +2,7 @@ package io.coppice.run.log;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
@@ -159,7 +160,7 @@ public final class KafkaEvidence implements EvidenceSource {
         throw e;
       } catch (KafkaException e) {
         throw new UnreadableLogException(
-            place.topic(), place.partition(), position(place), reason(e), e);
+            place.topic(), place.partition(), position(place), Failures.root(e).getMessage(), e);
       }
     }
 
@@ -174,13 +175,5 @@ public final class KafkaEvidence implements EvidenceSource {
     private long position(Place place) {
       return reader.position(place.topic(), place.partition()).orElseThrow();
     }
-  }
-
-  private static String reason(Throwable failure) {
-    Throwable root = failure;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
-    return root.getMessage();
   }
 }

@@ -9,6 +9,7 @@ import io.coppice.run.settings.Rules;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
@@ -145,12 +146,9 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
    */
   public RunDefinition define(TrainingRun run, IntFunction<List<CheckpointShard>> weights)
       throws InterruptedException {
-    LogKeys.nameFault("Run id", run.getRunId())
-        .or(() -> Rules.fault(run))
-        .ifPresent(
-            fault -> {
-              throw new IllegalArgumentException(fault);
-            });
+    Failures.throwIf(
+        LogKeys.nameFault("Run id", run.getRunId()).or(() -> Rules.fault(run)),
+        IllegalArgumentException::new);
     checkArgument(
         find(Optional.of(run.getRunId())).isEmpty(),
         "Run %s already exists. Choose another id.",
@@ -197,11 +195,7 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
     RunCommand command =
         new RunCommand(
             runId, action, reason, issuer, Instant.now().truncatedTo(ChronoUnit.MILLIS), agentId);
-    RunCommands.fault(command)
-        .ifPresent(
-            fault -> {
-              throw new IllegalArgumentException(fault);
-            });
+    Failures.throwIf(RunCommands.fault(command), IllegalArgumentException::new);
     checkArgument(!find(Optional.of(runId)).isEmpty(), "There is no run %s.", runId);
     try (TransactionalWriter writer = writer(runId)) {
       writer.begin();

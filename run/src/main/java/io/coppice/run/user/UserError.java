@@ -2,6 +2,7 @@ package io.coppice.run.user;
 
 import static io.coppice.learning.Preconditions.format;
 
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.WholeFile;
 import java.nio.file.Path;
@@ -84,11 +85,9 @@ public final class UserError extends RuntimeException {
     if (file.toString().isBlank()) {
       throw badInput(option + " needs a file name.");
     }
-    WholeFile.obstacle(file)
-        .ifPresent(
-            why -> {
-              throw badInput(option + " " + file + " cannot be written: " + why + ".");
-            });
+    Failures.throwIf(
+        WholeFile.obstacle(file),
+        why -> badInput(option + " " + file + " cannot be written: " + why + "."));
   }
 
   /**
