@@ -64,9 +64,7 @@ final class AclsCommand {
     }
 
     private List<AclBinding> bindings() {
-      if (agents < 1) {
-        throw UserError.badInput("--agents is " + agents + "; it must be at least 1.");
-      }
+      UserError.checkAtLeast("--agents", agents, 1);
       if (!LogKeys.isName(agentId)) {
         throw UserError.badInput(
             "--agent-id is " + LogKeys.NAME_WORDS + ", not '" + agentId + "'.");

@@ -48,9 +48,7 @@ final class AuditAgentsCommand extends Subcommand {
 
   @Override
   void execute() throws Exception {
-    if (every < 1) {
-      throw UserError.badInput("--every is " + every + "; it must be at least 1.");
-    }
+    UserError.checkAtLeast("--every", every, 1);
     RunDefinition run;
     List<Place> ranking;
     try (EvidenceOption.Open open = evidence.open();

@@ -139,9 +139,7 @@ final class AuditVerifyCommand extends Subcommand {
       throw UserError.badInput(
           "--seal is '" + seal + "'; it must be " + SEAL_DIGITS + " to 64 hexadecimal digits.");
     }
-    if (toRound != null && toRound < -1) {
-      throw UserError.badInput("--to-round is " + toRound + "; it must be at least -1.");
-    }
+    UserError.checkAtLeast("--to-round", toRound, -1);
     return new RunVerifier.Options(
         toRound == null ? OptionalInt.empty() : OptionalInt.of(toRound),
         fromCheckpoint == null ? OptionalInt.empty() : OptionalInt.of(fromCheckpoint),

@@ -1,7 +1,6 @@
 package io.coppice.console;
 
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
@@ -88,13 +87,9 @@ final class HostCommand extends Subcommand {
       return Federation.start(directory, Log.of(cluster.config()), sizing, test, Optional.empty());
     }
     out.printf("Starting in %s; this takes some seconds ...%n", directory);
-    try {
-      EmbeddedCluster embedded = EmbeddedCluster.start(directory, 0, 0, SIZING);
-      coalition.writeCluster(embedded.config());
-      return Federation.start(
-          directory, Log.of(embedded.config()), embedded.sizing(), test, Optional.of(embedded));
-    } catch (EmbeddedClusterException e) {
-      throw UserError.failed(e, e.getMessage());
-    }
+    EmbeddedCluster embedded = EmbeddedCluster.start(directory, 0, 0, SIZING);
+    coalition.writeCluster(embedded.config());
+    return Federation.start(
+        directory, Log.of(embedded.config()), embedded.sizing(), test, Optional.of(embedded));
   }
 }

@@ -6,7 +6,6 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
-import io.coppice.schemas.keys.KeyFileException;
 import io.coppice.schemas.keys.PublicKeys;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.IOException;
@@ -22,7 +21,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -72,7 +70,7 @@ final class KeysCommand {
         throw UserError.badInput(
             "--partner needs --agent, because a partner vouches for one agent.");
       }
-      PrivateKey vouching = read(() -> KeyFile.read(partner)).getPrivate();
+      PrivateKey vouching = UserError.reading(() -> KeyFile.read(partner)).getPrivate();
       LocalDate today = LocalDate.now(ZoneOffset.UTC);
       if (until != null && until.isBefore(today)) {
         throw UserError.badInput("--until is " + until + "; it must not be in the past.");
@@ -105,12 +103,12 @@ final class KeysCommand {
   void create(
       @Option(names = "--out", paramLabel = "FILE.pem", required = true) Path file,
       @Mixin Output output) {
-    output.print(file, read(() -> KeyFile.create(file).getPublic()), out());
+    output.print(file, UserError.reading(() -> KeyFile.create(file).getPublic()), out());
   }
 
   @Command(name = "show", mixinStandardHelpOptions = true)
   void show(@Parameters(index = "0", paramLabel = "FILE") Path file, @Mixin Output output) {
-    output.print(file, read(() -> KeyFile.readPublic(file)), out());
+    output.print(file, UserError.reading(() -> KeyFile.readPublic(file)), out());
   }
 
   @Command(name = "trial", mixinStandardHelpOptions = true)
@@ -129,7 +127,7 @@ final class KeysCommand {
     Map<String, KeyPair> keys = new HashMap<>();
     for (var file : files.entrySet()) {
       Path key = Files.createDirectories(file.getValue()).resolve("key.pem");
-      keys.put(file.getKey(), read(() -> KeyFile.readOrCreate(key)));
+      keys.put(file.getKey(), UserError.reading(() -> KeyFile.readOrCreate(key)));
     }
     Files.write(directory.resolve("partners.txt"), LocalPartners.partners(keys::get));
     Files.write(directory.resolve("trusted-keys.txt"), LocalPartners.trusted(ids, keys::get));
@@ -138,13 +136,5 @@ final class KeysCommand {
 
   private PrintWriter out() {
     return spec.commandLine().getOut();
-  }
-
-  private static <K> K read(Supplier<K> reading) {
-    try {
-      return reading.get();
-    } catch (KeyFileException e) {
-      throw UserError.badInput(e, e.getMessage());
-    }
   }
 }

@@ -48,18 +48,15 @@ final class LogOption {
      * Starts the directory's broker and registry.
      *
      * @param port of the broker; 0 for a free one
-     * @throws UserError if the directory has no log, or another process uses it
+     * @throws UserError if the directory has no log
+     * @throws EmbeddedClusterException if another process uses it
      */
     OpenLog open(int port) {
       if (!Files.isDirectory(dir.resolve("broker"))) {
         throw UserError.badInput(option + " " + dir + " has no log of a demo or a comparison.");
       }
-      try {
-        EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
-        return new OpenLog(Log.of(embedded.config()), embedded);
-      } catch (EmbeddedClusterException e) {
-        throw UserError.failed(e, e.getMessage());
-      }
+      EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
+      return new OpenLog(Log.of(embedded.config()), embedded);
     }
   }
 

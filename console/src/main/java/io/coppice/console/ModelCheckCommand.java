@@ -52,9 +52,7 @@ final class ModelCheckCommand extends Subcommand {
 
   @Override
   void execute() throws Exception {
-    if (batch < 1) {
-      throw UserError.badInput("--batch is " + batch + "; it must be at least 1.");
-    }
+    UserError.checkAtLeast("--batch", batch, 1);
     try {
       if (reference) {
         compare();

@@ -69,10 +69,8 @@ final class PredictCommand extends Subcommand {
 
   @Override
   void execute() throws Exception {
-    batches.forEach(batch -> checkPositive("--batch", batch));
-    if (images != null) {
-      checkPositive("--images", images);
-    }
+    batches.forEach(batch -> UserError.checkAtLeast("--batch", batch, 1));
+    UserError.checkAtLeast("--images", images, 1);
     if (report != null) {
       ReportFile.checkWritable(report);
     }
@@ -98,12 +96,6 @@ final class PredictCommand extends Subcommand {
     if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
       throw UserError.badInput(
           option + " is about test data, but --frames names new pictures. Choose one of them.");
-    }
-  }
-
-  private static void checkPositive(String option, int value) {
-    if (value < 1) {
-      throw UserError.badInput(option + " is " + value + "; it must be at least 1.");
     }
   }
 

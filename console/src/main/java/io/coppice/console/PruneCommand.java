@@ -15,11 +15,7 @@ final class PruneCommand extends Subcommand {
 
   @Override
   void execute() {
-    try {
-      MaskDecisionCase decisionCase = MaskDecisionCase.read(file);
-      out.println(decisionCase.toJson(decisionCase.decide()));
-    } catch (IllegalArgumentException e) {
-      throw UserError.badInput(e, e.getMessage());
-    }
+    MaskDecisionCase decisionCase = UserError.reading(() -> MaskDecisionCase.read(file));
+    out.println(decisionCase.toJson(UserError.reading(decisionCase::decide)));
   }
 }

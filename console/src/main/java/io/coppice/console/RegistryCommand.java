@@ -1,11 +1,8 @@
 package io.coppice.console;
 
-import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.embedded.EmbeddedRegistry;
-import io.coppice.run.user.UserError;
 import io.coppice.service.BrokerOptions;
 import io.coppice.service.StopSignal;
-import org.apache.kafka.common.KafkaException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -28,8 +25,6 @@ final class RegistryCommand extends Subcommand {
         EmbeddedRegistry registry = EmbeddedRegistry.start(brokers.clients(), host, port)) {
       out.printf("Schema registry at %s. Ctrl-C ends it.%n", registry.url());
       stop.await();
-    } catch (EmbeddedClusterException | KafkaException e) {
-      throw UserError.failed(e, e.getMessage());
     }
   }
 }

@@ -47,9 +47,7 @@ final class RunOrder {
    */
   void give(RunAction action, String agent, BiConsumer<RunView, PrintWriter> tell)
       throws InterruptedException {
-    if (timeoutSeconds < 1) {
-      throw UserError.badInput("--timeout is " + timeoutSeconds + "; it must be at least 1.");
-    }
+    UserError.checkAtLeast("--timeout", timeoutSeconds, 1);
     Log log = cluster.open();
     try (RunView view = new RunView(log, run.find(log))) {
       issue(log, view.readHistory(), action, agent);

@@ -69,9 +69,7 @@ final class TailCommand extends Subcommand {
             Optional.ofNullable(run),
             Optional.ofNullable(round).map(RoundRange::parse),
             Optional.ofNullable(agent));
-    if (limit != null && limit < 1) {
-      throw UserError.badInput("--limit is " + limit + "; it must be at least 1.");
-    }
+    UserError.checkAtLeast("--limit", limit, 1);
     try (StopSignal stop = new StopSignal();
         OpenLog open = follow ? stop.untilThere(err, log::open) : log.open();
         LogReader reader = new LogReader(open.log().cluster())) {

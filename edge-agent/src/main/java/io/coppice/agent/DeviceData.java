@@ -1,6 +1,5 @@
 package io.coppice.agent;
 
-import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Partitioner;
@@ -49,12 +48,8 @@ final class DeviceData {
       throw UserError.badInput("--hold-out is " + holdOut + "; it must be at least 0 and below 1.");
     }
     int part = slot.orElse(index);
-    try {
-      Dataset all = Datasets.open(data, Split.TRAIN);
-      return holdOut(partition == null ? all : part(all, part), part);
-    } catch (DataFormatException e) {
-      throw UserError.badInput(e, "--data: " + e.getMessage());
-    }
+    Dataset all = UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN));
+    return holdOut(partition == null ? all : part(all, part), part);
   }
 
   private Dataset part(Dataset all, int part) {

@@ -1,6 +1,5 @@
 package io.coppice.pruning;
 
-import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Split;
@@ -28,11 +27,9 @@ public final class PruningProgram extends Program {
 
   @Override
   protected void prepare(ClusterOptions cluster) {
-    try {
-      test = Optional.ofNullable(testData).map(path -> Datasets.open(path, Split.TEST));
-    } catch (DataFormatException e) {
-      throw UserError.badInput(e, "--test-data: " + e.getMessage());
-    }
+    test =
+        Optional.ofNullable(testData)
+            .map(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));
   }
 
   @Override

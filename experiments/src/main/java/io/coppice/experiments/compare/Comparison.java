@@ -162,11 +162,7 @@ public final class Comparison {
           "--policies is '" + String.join(",", policies) + "'; it must name each policy once.");
     }
     for (String policy : policies) {
-      try {
-        MaskPolicy.named(policy);
-      } catch (IllegalArgumentException e) {
-        throw UserError.badInput(e, "--policies: " + e.getMessage());
-      }
+      UserError.reading("--policies", () -> MaskPolicy.named(policy));
     }
     for (String policy : policies) {
       if (needsSource(policy) && !policies.contains(SOURCE)) {

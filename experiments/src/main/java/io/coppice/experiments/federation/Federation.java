@@ -36,7 +36,6 @@ import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
-import io.coppice.schemas.keys.KeyFileException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -97,22 +96,18 @@ public final class Federation implements AutoCloseable {
    * @param port the broker's port on 127.0.0.1; 0 for a free one
    * @param test held-out data
    * @param out told what is being started, as that takes some seconds
-   * @throws UserError if something cannot be started
+   * @throws EmbeddedClusterException if something cannot be started
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
-    try {
-      out.println("Starting a Kafka broker and a schema registry in " + directory);
-      EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
-      out.println("Starting the aggregator and the pruning service");
-      return start(
-          directory,
-          Log.of(cluster.config()),
-          cluster.sizing(),
-          TestData.always(Optional.of(test)),
-          Optional.of(cluster));
-    } catch (EmbeddedClusterException e) {
-      throw UserError.failed(e, e.getMessage());
-    }
+    out.println("Starting a Kafka broker and a schema registry in " + directory);
+    EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
+    out.println("Starting the aggregator and the pruning service");
+    return start(
+        directory,
+        Log.of(cluster.config()),
+        cluster.sizing(),
+        TestData.always(Optional.of(test)),
+        Optional.of(cluster));
   }
 
   /**
@@ -155,17 +150,14 @@ public final class Federation implements AutoCloseable {
   /**
    * Fails early if the broker could not listen.
    *
-   * @throws UserError if there is no such port, or it is in use
+   * @throws UserError if there is no such port
+   * @throws EmbeddedClusterException if it is in use
    */
   public static void checkPort(int port) {
     if (port < 0 || port > 65_535) {
       throw UserError.badInput("--port is 0 (any free one) to 65535, not " + port + ".");
     }
-    try {
-      EmbeddedBroker.checkPort(port);
-    } catch (EmbeddedClusterException e) {
-      throw UserError.failed(e, e.getMessage());
-    }
+    EmbeddedBroker.checkPort(port);
   }
 
   public Log log() {
@@ -286,15 +278,8 @@ public final class Federation implements AutoCloseable {
 
   /** The key of an agent or partner lies beside the log, so a resumed run knows them again. */
   private static AgentKey key(Path directory, String name) {
-    try {
-      return AgentKey.in(keysIn(directory).resolve(name + ".pem"));
-    } catch (KeyFileException e) {
-      throw UserError.badInput(e, e.getMessage());
-    }
-  }
-
-  private static Path keysIn(Path directory) {
-    return created(directory.resolve("keys"));
+    Path file = created(directory.resolve("keys")).resolve(name + ".pem");
+    return UserError.reading(() -> AgentKey.in(file));
   }
 
   private static Path created(Path keys) {

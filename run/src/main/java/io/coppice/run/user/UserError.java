@@ -23,10 +23,6 @@ public final class UserError extends RuntimeException {
   private final int exitCode;
   private final boolean mayCome;
 
-  private UserError(String message, int exitCode, Throwable cause) {
-    this(message, exitCode, false, cause);
-  }
-
   private UserError(String message, int exitCode, boolean mayCome, Throwable cause) {
     super(message, cause);
     this.exitCode = exitCode;
@@ -40,7 +36,7 @@ public final class UserError extends RuntimeException {
 
   /** An option or a file is wrong. */
   public static UserError badInput(Throwable cause, String message, Object... arguments) {
-    return new UserError(format(message, arguments), BAD_INPUT, cause);
+    return new UserError(format(message, arguments), BAD_INPUT, false, cause);
   }
 
   /** The input was right, but the command failed. */
@@ -50,7 +46,7 @@ public final class UserError extends RuntimeException {
 
   /** The input was right, but the command failed. */
   public static UserError failed(Throwable cause, String message, Object... arguments) {
-    return new UserError(format(message, arguments), FAILED, cause);
+    return new UserError(format(message, arguments), FAILED, false, cause);
   }
 
   /** Something is missing, but may appear without the user, such as a starting broker. */
@@ -69,11 +65,7 @@ public final class UserError extends RuntimeException {
    * @param option that gave the name
    */
   public static void checkName(String option, String name) {
-    try {
-      LogKeys.checkName(option, name);
-    } catch (IllegalArgumentException e) {
-      throw badInput(e, e.getMessage());
-    }
+    Failures.throwIf(LogKeys.nameFault(option, name), UserError::badInput);
   }
 
   /**
@@ -100,6 +92,22 @@ public final class UserError extends RuntimeException {
       return reader.get();
     } catch (IllegalArgumentException | IllegalStateException e) {
       throw badInput(e, option + ": " + PlainText.line(String.valueOf(e.getMessage())));
+    }
+  }
+
+  /** Reads input whose errors name their place themselves. */
+  public static <V> V reading(Supplier<V> reader) {
+    try {
+      return reader.get();
+    } catch (IllegalArgumentException e) {
+      throw badInput(e, e.getMessage());
+    }
+  }
+
+  /** Checks the lower bound of an option. Null means that the option was not given. */
+  public static void checkAtLeast(String option, Number value, int least) {
+    if (value != null && value.longValue() < least) {
+      throw badInput("%s is %s; it must be at least %d.", option, value, least);
     }
   }
 
