@@ -2,11 +2,11 @@ package io.coppice.aggregator;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
 import org.apache.avro.message.MissingSchemaException;
 import org.apache.avro.specific.SpecificRecord;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * Encodes entries of state stores with Avro's single-object encoding. It needs no registry. Each
@@ -18,17 +18,10 @@ public final class StateCodec {
 
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
     try {
-      return bytes(encoder.encode(entry));
+      return Utils.toArray(encoder.encode(entry));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  /** Copies the bytes of a buffer. */
-  public static byte[] bytes(ByteBuffer buffer) {
-    byte[] bytes = new byte[buffer.remaining()];
-    buffer.duplicate().get(bytes);
-    return bytes;
   }
 
   /** Returns null if there is no entry. */

@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -133,7 +134,7 @@ class JoiningTest {
               assertThat(r.getReason()).isEqualTo(RejectReason.UNTRUSTED_KEY);
               assertThat(r.getTopic()).isEqualTo(AggregatorDriver.name(Topic.AGENTS));
               assertThat(r.getOffset()).isEqualTo(2);
-              assertThat(driver.serdes.agents.deserialize("", StateCodec.bytes(r.getPayload())))
+              assertThat(driver.serdes.agents.deserialize("", Utils.toArray(r.getPayload())))
                   .isEqualTo(forged);
             });
     driver.publish(mask(RUN, 0, 0, 8));

@@ -3,6 +3,7 @@ package io.coppice.console;
 import io.coppice.run.user.PlainText;
 import java.io.PrintWriter;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** A table with aligned columns: the first ones to the left, numbers to the right. */
@@ -21,11 +22,7 @@ public final class TextTable {
 
   /** Adds a row with a cell for each column. */
   public void row(Object... cells) {
-    List<String> row = new ArrayList<>();
-    for (Object cell : cells) {
-      row.add(PlainText.line(String.valueOf(cell)));
-    }
-    rows.add(row);
+    rows.add(Arrays.stream(cells).map(String::valueOf).map(PlainText::line).toList());
   }
 
   public void print(PrintWriter out) {

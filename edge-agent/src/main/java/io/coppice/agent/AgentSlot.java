@@ -12,20 +12,13 @@ import java.util.Optional;
  *
  * <p>The locks are those of {@code fcntl}. They work between containers that share a volume, and on
  * network file systems that support locks.
+ *
+ * @param number from 0
+ * @param directory keeps files for the next holder
  */
-final class AgentSlot implements AutoCloseable {
+record AgentSlot(int number, Path directory, LockFile lock) implements AutoCloseable {
 
   private static final String LOCK = "lock";
-
-  private final int number;
-  private final Path directory;
-  private final LockFile lock;
-
-  private AgentSlot(int number, Path directory, LockFile lock) {
-    this.number = number;
-    this.directory = directory;
-    this.lock = lock;
-  }
 
   /**
    * Takes the lowest slot that is free.
@@ -46,11 +39,6 @@ final class AgentSlot implements AutoCloseable {
     return Optional.empty();
   }
 
-  /** The slot's number, from 0. */
-  int number() {
-    return number;
-  }
-
   /** The number with at least two digits. */
   String name() {
     return name(number);
@@ -58,11 +46,6 @@ final class AgentSlot implements AutoCloseable {
 
   private static String name(int number) {
     return String.format("%02d", number);
-  }
-
-  /** Keeps files for the next holder. */
-  Path directory() {
-    return directory;
   }
 
   /** Releases the slot. */

@@ -44,11 +44,7 @@ final class UploadTime {
    * @param deadline of a round
    */
   static Duration bound(long seconds, Duration deadline) {
-    Duration upload = USUAL.plusSeconds(seconds);
-    Duration useful = upload.compareTo(deadline) < 0 ? upload : deadline;
-    if (useful.compareTo(LEAST) < 0) {
-      return LEAST;
-    }
-    return useful.compareTo(MOST) < 0 ? useful : MOST;
+    long useful = Math.min(USUAL.plusSeconds(seconds).toMillis(), deadline.toMillis());
+    return Duration.ofMillis(Math.clamp(useful, LEAST.toMillis(), MOST.toMillis()));
   }
 }

@@ -24,16 +24,12 @@ final class LoopbackPorts {
         ServerSocket controller = bind(0)) {
       return new Pair(broker.getLocalPort(), controller.getLocalPort());
     } catch (IOException e) {
-      throw taken(brokerPort, e);
+      throw taken(HOST, brokerPort, e);
     }
   }
 
   static InetSocketAddress address(int port) {
-    try {
-      return new InetSocketAddress(InetAddress.getByName(HOST), port);
-    } catch (IOException e) {
-      throw new AssertionError("a literal address needs no look-up", e);
-    }
+    return new InetSocketAddress(InetAddress.ofLiteral(HOST), port);
   }
 
   /**
@@ -44,10 +40,6 @@ final class LoopbackPorts {
       throw new EmbeddedClusterException(
           "A port must be from 1 to 65535, or 0 for a free one, not " + port + ".");
     }
-  }
-
-  static EmbeddedClusterException taken(int port, Throwable cause) {
-    return taken(HOST, port, cause);
   }
 
   static EmbeddedClusterException taken(String host, int port, Throwable cause) {
@@ -71,14 +63,7 @@ final class LoopbackPorts {
   }
 
   private static ServerSocket bind(int port) throws IOException {
-    ServerSocket socket = new ServerSocket();
-    try {
-      socket.bind(address(port));
-      return socket;
-    } catch (IOException e) {
-      socket.close();
-      throw e;
-    }
+    return new ServerSocket(port, 0, address(port).getAddress());
   }
 
   /** The two ports of a combined broker and controller. */

@@ -1,6 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.run.privacy.RunKeys;
+import io.coppice.run.user.Digests;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -117,14 +118,12 @@ final class KeeperMemory {
   }
 
   private void write() {
-    byte[] digest = new byte[answered.remaining()];
-    answered.duplicate().get(digest);
     String text =
         String.join(
             "\n",
             line(X25519, keys.x25519()),
             line(ML_KEM, keys.mlKem()),
-            ANSWERED + " " + round + " " + HexFormat.of().formatHex(digest));
+            ANSWERED + " " + round + " " + Digests.hex(answered));
     try {
       WholeFile.writeSecret(file, text.getBytes(StandardCharsets.US_ASCII));
     } catch (IOException e) {

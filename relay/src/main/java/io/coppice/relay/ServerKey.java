@@ -10,9 +10,9 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.util.Base64;
-import java.util.List;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * The key and certificate with which a relay speaks TLS. The certificate signs itself: invitations
@@ -84,9 +84,7 @@ public record ServerKey(KeyStore store) {
     } catch (FileAlreadyExistsException e) {
       // Another process was faster: its key counts.
     }
-    for (Path temporary : List.of(part, part.getParent())) {
-      Files.delete(temporary);
-    }
+    Utils.delete(part.getParent().toFile());
   }
 
   /** The certificate for invitations, in base64. */

@@ -9,6 +9,7 @@ import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.apache.kafka.common.utils.Utils;
 
 /** Converts tensors and masks between log records and memory. */
 public final class LogTensors {
@@ -51,7 +52,7 @@ public final class LogTensors {
   public static Mask fromLog(ParameterLayout layout, List<LayerMask> layers) {
     List<byte[]> bitmaps = new ArrayList<>();
     for (LayerMask layer : layers) {
-      bitmaps.add(bytes(layer.getBitmap()));
+      bitmaps.add(Utils.toArray(layer.getBitmap()));
     }
     Mask mask = Mask.ofBitmaps(layout, bitmaps);
     for (int l = 0; l < layers.size(); l++) {
@@ -71,11 +72,5 @@ public final class LogTensors {
       }
     }
     return mask;
-  }
-
-  private static byte[] bytes(ByteBuffer buffer) {
-    byte[] bytes = new byte[buffer.remaining()];
-    buffer.duplicate().get(bytes);
-    return bytes;
   }
 }

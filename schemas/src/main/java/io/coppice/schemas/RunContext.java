@@ -1,6 +1,5 @@
 package io.coppice.schemas;
 
-import java.util.LinkedHashMap;
 import java.util.Map;
 import org.slf4j.MDC;
 
@@ -21,7 +20,7 @@ public final class RunContext implements AutoCloseable {
   public static final String AGENT = "agent";
 
   /** Former values; null if there was none. */
-  private final Map<String, String> before = new LinkedHashMap<>();
+  private final Map<String, String> before = MDC.getCopyOfContextMap();
 
   private RunContext() {}
 
@@ -39,7 +38,6 @@ public final class RunContext implements AutoCloseable {
   }
 
   private RunContext put(String key, String value) {
-    before.put(key, MDC.get(key));
     MDC.put(key, value);
     return this;
   }
@@ -47,13 +45,6 @@ public final class RunContext implements AutoCloseable {
   /** Restores the former values. */
   @Override
   public void close() {
-    before.forEach(
-        (key, value) -> {
-          if (value == null) {
-            MDC.remove(key);
-          } else {
-            MDC.put(key, value);
-          }
-        });
+    MDC.setContextMap(before == null ? Map.of() : before);
   }
 }

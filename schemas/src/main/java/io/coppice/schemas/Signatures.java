@@ -11,6 +11,7 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * Ed25519 (RFC 8032) signatures over a {@link ContentDigest}. Agents sign their submissions. Shards
@@ -42,7 +43,8 @@ public final class Signatures {
    */
   public static PublicKey publicKey(ByteBuffer der) {
     try {
-      return KeyFactory.getInstance(ALGORITHM).generatePublic(new X509EncodedKeySpec(bytes(der)));
+      return KeyFactory.getInstance(ALGORITHM)
+          .generatePublic(new X509EncodedKeySpec(Utils.toArray(der)));
     } catch (InvalidKeySpecException e) {
       throw new IllegalArgumentException(
           "The public key is not an Ed25519 key as X.509 SubjectPublicKeyInfo in DER.", e);
@@ -107,18 +109,12 @@ public final class Signatures {
       Signature signature = Signature.getInstance(ALGORITHM);
       signature.initVerify(key);
       signature.update(digest.duplicate());
-      return signature.verify(bytes(signed));
+      return signature.verify(Utils.toArray(signed));
     } catch (NoSuchAlgorithmException e) {
       throw missing(e);
     } catch (GeneralSecurityException e) {
       return false; // malformed signature
     }
-  }
-
-  private static byte[] bytes(ByteBuffer buffer) {
-    byte[] bytes = new byte[buffer.remaining()];
-    buffer.duplicate().get(bytes);
-    return bytes;
   }
 
   private static AssertionError missing(NoSuchAlgorithmException e) {

@@ -1,5 +1,6 @@
 package io.coppice.schemas;
 
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -119,12 +120,7 @@ public enum Topic {
 
   /** The topic with this name after the prefix. */
   public static Optional<Topic> bySuffix(String suffix) {
-    for (Topic topic : values()) {
-      if (topic.suffix.equals(suffix)) {
-        return Optional.of(topic);
-      }
-    }
-    return Optional.empty();
+    return Arrays.stream(values()).filter(topic -> topic.suffix.equals(suffix)).findFirst();
   }
 
   /** Kafka's settings for the topic, as far as the log depends on them. */

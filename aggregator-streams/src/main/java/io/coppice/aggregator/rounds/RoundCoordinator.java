@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.toMap;
 
 import io.coppice.aggregator.InputRecords;
-import io.coppice.aggregator.StateCodec;
 import io.coppice.aggregator.UnusableRecordException;
 import io.coppice.aggregator.observe.RoundMeters;
 import io.coppice.aggregator.observe.Telemetry;
@@ -44,6 +43,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.processor.Cancellable;
 import org.apache.kafka.streams.processor.PunctuationType;
 import org.apache.kafka.streams.processor.api.Processor;
@@ -345,12 +345,12 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
         records.keySet().stream().sorted(Comparator.comparingLong(Long::parseLong)).toList();
     for (String offset : offsets) {
       EarlyJoin early = records.get(offset);
-      byte[] value = StateCodec.bytes(early.getValue());
+      byte[] value = Utils.toArray(early.getValue());
       try {
         T record = InputRecords.decode(input.serde, topic.name(prefix), value);
         input.handler.handle(run, record, early.getTimestamp(), at);
       } catch (UnusableRecordException e) {
-        byte[] key = StateCodec.bytes(early.getKey());
+        byte[] key = Utils.toArray(early.getKey());
         reject(topic, Long.parseLong(offset), key, value, at, e.fault());
       }
     }

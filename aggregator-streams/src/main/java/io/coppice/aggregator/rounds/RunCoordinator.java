@@ -5,7 +5,6 @@ import static io.coppice.run.Fault.fault;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
-import io.coppice.aggregator.StateCodec;
 import io.coppice.aggregator.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
 import io.coppice.run.Fault;
@@ -55,6 +54,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.apache.kafka.common.utils.Utils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -631,7 +631,7 @@ final class RunCoordinator {
   }
 
   private static String attempt(String agentId, ByteBuffer submission) {
-    return agentId + "/" + HexFormat.of().formatHex(StateCodec.bytes(submission)) + "/";
+    return agentId + "/" + HexFormat.of().formatHex(Utils.toArray(submission)) + "/";
   }
 
   /**

@@ -5,10 +5,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.user.Digests;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.avro.Schema;
@@ -69,11 +67,7 @@ public final class JsonFormat {
       case IndexedRecord record -> fields(record);
       case ByteBuffer bytes when bytes.remaining() <= SHOWN_BYTES -> Digests.hex(bytes);
       case ByteBuffer bytes -> bytes.remaining() + " bytes";
-      case Collection<?> list -> {
-        List<Object> values = new ArrayList<>();
-        list.forEach(element -> values.add(value(element)));
-        yield values;
-      }
+      case Collection<?> list -> list.stream().map(JsonFormat::value).toList();
       case Number number -> number;
       case Boolean flag -> flag;
       default -> value.toString();
@@ -82,15 +76,6 @@ public final class JsonFormat {
 
   private static Object tensor(IndexedRecord record, ByteBuffer tensor) {
     Optional<TensorFigures> figures = TensorFigures.of(record, tensor);
-    if (figures.isEmpty()) {
-      return tensor.remaining() + " bytes";
-    }
-    Map<String, Object> named = new LinkedHashMap<>();
-    named.put("count", figures.get().count());
-    named.put("min", figures.get().min());
-    named.put("max", figures.get().max());
-    named.put("norm", figures.get().norm());
-    named.put("nonZero", figures.get().nonZero());
-    return named;
+    return figures.isPresent() ? figures.get() : tensor.remaining() + " bytes";
   }
 }

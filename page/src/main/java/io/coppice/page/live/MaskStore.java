@@ -10,6 +10,7 @@ import io.coppice.schemas.MaskPublished;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * The bits of masks. Keeps the most recently used ones and reads others from the log. Shared by all
@@ -88,10 +89,7 @@ final class MaskStore {
   private static byte[] bits(MaskPublished mask) {
     ByteArrayOutputStream bits = new ByteArrayOutputStream();
     for (LayerMask layer : mask.getLayers()) {
-      bits.write(
-          layer.getBitmap().array(),
-          layer.getBitmap().arrayOffset() + layer.getBitmap().position(),
-          layer.getBitmap().remaining());
+      bits.writeBytes(Utils.toArray(layer.getBitmap()));
     }
     return bits.toByteArray();
   }

@@ -10,6 +10,7 @@ import javax.crypto.KDF;
 import javax.crypto.KEM;
 import javax.crypto.SecretKey;
 import javax.crypto.spec.HKDFParameterSpec;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * Gives an agent and a keeper a shared secret without an answer from the keeper. It combines
@@ -69,8 +70,7 @@ final class HybridKem {
 
   /** Reads a public key from its X.509 encoding. */
   static PublicKey key(String algorithm, ByteBuffer der) throws GeneralSecurityException {
-    byte[] bytes = new byte[der.remaining()];
-    der.duplicate().get(bytes);
-    return KeyFactory.getInstance(algorithm).generatePublic(new X509EncodedKeySpec(bytes));
+    return KeyFactory.getInstance(algorithm)
+        .generatePublic(new X509EncodedKeySpec(Utils.toArray(der)));
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.run.user;
 
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
+import org.apache.kafka.common.utils.Utils;
 
 /** Digests as text. */
 public final class Digests {
@@ -12,9 +13,7 @@ public final class Digests {
 
   /** All digits, in hexadecimal. */
   public static String hex(ByteBuffer digest) {
-    byte[] bytes = new byte[digest.remaining()];
-    digest.duplicate().get(bytes);
-    return HexFormat.of().formatHex(bytes);
+    return HexFormat.of().formatHex(Utils.toArray(digest));
   }
 
   /** Enough digits to tell two digests apart. */

@@ -1,5 +1,8 @@
 package io.coppice.run.user;
 
+import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+
 /** Text from outside, with control characters as text: {@code \u001b} instead of Escape. */
 public final class PlainText {
 
@@ -16,20 +19,13 @@ public final class PlainText {
   }
 
   private static String of(String text, String allowed) {
-    if (text.codePoints().noneMatch(c -> isControl(c) && allowed.indexOf(c) < 0)) {
+    IntPredicate isEscaped = c -> isControl(c) && allowed.indexOf(c) < 0;
+    if (text.codePoints().noneMatch(isEscaped)) {
       return text;
     }
-    StringBuilder plain = new StringBuilder(text.length() + 16);
-    text.codePoints()
-        .forEach(
-            c -> {
-              if (isControl(c) && allowed.indexOf(c) < 0) {
-                plain.append(String.format("\\u%04x", c));
-              } else {
-                plain.appendCodePoint(c);
-              }
-            });
-    return plain.toString();
+    return text.codePoints()
+        .mapToObj(c -> isEscaped.test(c) ? String.format("\\u%04x", c) : Character.toString(c))
+        .collect(Collectors.joining());
   }
 
   private static boolean isControl(int character) {

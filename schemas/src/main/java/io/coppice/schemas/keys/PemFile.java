@@ -4,6 +4,7 @@ import io.coppice.schemas.Signatures;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.security.Key;
 import java.security.KeyPair;
 import java.security.PublicKey;
 import java.util.ArrayList;
@@ -12,7 +13,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * A key pair in PEM (RFC 7468): a block {@code PRIVATE KEY} (PKCS#8), and maybe a block {@code
@@ -102,22 +102,15 @@ final class PemFile {
   }
 
   static byte[] of(KeyPair pair) {
-    String text =
-        Stream.of(
-                new Block(PRIVATE_KEY, encoded(pair.getPrivate().getEncoded())),
-                new Block(PUBLIC_KEY, encoded(pair.getPublic().getEncoded())))
-            .map(
-                block ->
-                    String.format(
-                        "-----BEGIN %s-----%n%s%n-----END %s-----%n",
-                        block.label, block.base64, block.label))
-            .reduce("", String::concat);
+    String text = block(PRIVATE_KEY, pair.getPrivate()) + block(PUBLIC_KEY, pair.getPublic());
     return text.getBytes(StandardCharsets.US_ASCII);
   }
 
-  private static String encoded(byte[] der) {
-    return Base64.getMimeEncoder(
-            LINE_LENGTH, System.lineSeparator().getBytes(StandardCharsets.US_ASCII))
-        .encodeToString(der);
+  private static String block(String label, Key key) {
+    String base64 =
+        Base64.getMimeEncoder(
+                LINE_LENGTH, System.lineSeparator().getBytes(StandardCharsets.US_ASCII))
+            .encodeToString(key.getEncoded());
+    return String.format("-----BEGIN %s-----%n%s%n-----END %1$s-----%n", label, base64);
   }
 }

@@ -5,7 +5,6 @@ import io.coppice.schemas.TrustedKey;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.MalformedInputException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.PublicKey;
@@ -17,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * A text file with the agents that a run trusts. Each line has an agent id and a public key in
@@ -44,9 +44,7 @@ public final class TrustedKeysFile {
   }
 
   private static String base64(ByteBuffer bytes) {
-    return StandardCharsets.ISO_8859_1
-        .decode(Base64.getEncoder().encode(bytes.duplicate()))
-        .toString();
+    return Base64.getEncoder().encodeToString(Utils.toArray(bytes));
   }
 
   /**
