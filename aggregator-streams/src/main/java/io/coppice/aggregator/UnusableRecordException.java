@@ -1,6 +1,7 @@
 package io.coppice.aggregator;
 
 import io.coppice.run.Fault;
+import io.coppice.schemas.RejectReason;
 import java.util.Optional;
 
 /** An input record is invalid. The stream skips it. */
@@ -22,5 +23,10 @@ public final class UnusableRecordException extends Exception {
 
   public Fault fault() {
     return fault;
+  }
+
+  public static UnusableRecordException unusable(
+      RejectReason reason, String detail, Object... arguments) {
+    return new UnusableRecordException(Fault.of(reason, detail, arguments));
   }
 }

@@ -72,16 +72,8 @@ public final class AgentMetrics {
   }
 
   void submitted(long bytesUp, long bytesDown, int round) {
-    bytes("up", bytesUp);
-    bytes("down", bytesDown);
+    meters.traffic("coppice.agent.bytes", bytesUp, bytesDown);
     submitted(round);
-  }
-
-  private void bytes(String direction, long bytes) {
-    meters
-        .counter(
-            "coppice.agent.bytes", "Bytes written (up) and read (down)", "direction", direction)
-        .increment(bytes);
   }
 
   void folded(int round, double density) {

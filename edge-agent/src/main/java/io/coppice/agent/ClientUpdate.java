@@ -13,7 +13,6 @@ import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -88,20 +87,12 @@ record ClientUpdate(
   }
 
   private UpdateSubmitted statement(RunDefinition run, String agentId, Basis basis) {
-    return UpdateSubmitted.newBuilder()
-        .setRunId(run.id())
-        .setRound(round)
-        .setAgentId(agentId)
+    return UpdateRecords.statement(run, round, agentId)
         .setMaskVersion(maskVersion)
         .setWeight(weight)
-        .setTrainLoss(0)
-        .setTrainSeconds(0)
-        .setPayloadBytes(0)
-        .setShards(List.of())
         .setProposedMask(proposedMask.map(LogTensors::toLog).orElse(null))
         .setProbe(probe.orElse(null))
         .setBasis(basis)
-        .setSignature(ByteBuffer.allocate(0))
         .build();
   }
 

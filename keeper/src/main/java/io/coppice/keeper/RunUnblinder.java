@@ -37,7 +37,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -299,18 +298,10 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
       unblinder.add(contributor.getAgentId(), update.getBlinding().getEncapsulations().get(own));
     }
     UpdateSubmitted statement =
-        UpdateSubmitted.newBuilder()
-            .setRunId(run.id())
-            .setRound(named.getRound())
-            .setAgentId(identity.name())
+        UpdateRecords.statement(run, named.getRound(), identity.name())
             .setMaskVersion(follower.fold().maskVersion())
             .setWeight(1)
-            .setTrainLoss(0)
-            .setTrainSeconds(0)
-            .setPayloadBytes(0)
-            .setShards(List.of())
             .setUnblinds(list)
-            .setSignature(ByteBuffer.allocate(0))
             .build();
     return UpdateRecords.of(
         run,

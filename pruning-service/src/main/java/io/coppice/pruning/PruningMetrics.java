@@ -86,15 +86,7 @@ final class PruningMetrics {
   void traffic(String runId, long lag, long bytesUp, long bytesDown) {
     Meters meters = run(runId).meters;
     meters.set("coppice.pruning.lag.records", "Records not read yet", lag);
-    bytes(meters, "up", bytesUp);
-    bytes(meters, "down", bytesDown);
-  }
-
-  private static void bytes(Meters meters, String direction, long bytes) {
-    meters
-        .counter(
-            "coppice.pruning.bytes", "Bytes written (up) and read (down)", "direction", direction)
-        .increment(bytes);
+    meters.traffic("coppice.pruning.bytes", bytesUp, bytesDown);
   }
 
   void ignored(IgnoredRecord record) {

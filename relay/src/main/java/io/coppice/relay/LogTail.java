@@ -75,7 +75,7 @@ final class LogTail {
   /** Adds what follows, and wakes those who wait for it. */
   synchronized void add(Fetched fetched) {
     for (Entry entry : fetched.entries()) {
-      parts.get(place(entry)).entries.put(entry.offset(), entry);
+      parts.get(Place.of(entry)).entries.put(entry.offset(), entry);
       order.add(entry);
       bytes += size(entry);
     }
@@ -92,7 +92,7 @@ final class LogTail {
             });
     while (bytes > MEMORY_BYTES) {
       Entry oldest = order.remove();
-      Part part = parts.get(place(oldest));
+      Part part = parts.get(Place.of(oldest));
       part.entries.remove(oldest.offset());
       part.from = oldest.offset() + 1;
       bytes -= size(oldest);
@@ -103,10 +103,6 @@ final class LogTail {
             news.countDown();
           }
         });
-  }
-
-  private static Place place(Entry entry) {
-    return new Place(entry.topic(), entry.partition());
   }
 
   static int size(Entry entry) {

@@ -214,7 +214,7 @@ public final class ContentDigest {
     return ByteBuffer.wrap(sha256.digest());
   }
 
-  private static MessageDigest newSha256() {
+  public static MessageDigest newSha256() {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {

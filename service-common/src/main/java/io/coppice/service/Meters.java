@@ -106,6 +106,13 @@ public final class Meters implements AutoCloseable {
         .increment();
   }
 
+  /** Counts the bytes that were written to the log and read from it. */
+  public void traffic(String name, long up, long down) {
+    String description = "Bytes written (up) and read (down)";
+    counter(name, description, "direction", "up").increment(up);
+    counter(name, description, "direction", "down").increment(down);
+  }
+
   /** An enum's constant as the value of a tag. */
   public static String label(Enum<?> value) {
     return value.name().toLowerCase(Locale.ROOT);

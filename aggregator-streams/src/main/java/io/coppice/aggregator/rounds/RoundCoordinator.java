@@ -1,5 +1,6 @@
 package io.coppice.aggregator.rounds;
 
+import static io.coppice.aggregator.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.toMap;
 
@@ -418,10 +419,5 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   private void tick(Tick tick, long now) {
     alarms.remove(tick.getRunId()).timer.cancel();
     context.forward(new Record<>(tick.getRunId().getBytes(UTF_8), tick, now), TICKS);
-  }
-
-  private static UnusableRecordException unusable(
-      RejectReason reason, String detail, Object... arguments) {
-    return new UnusableRecordException(Fault.of(reason, detail, arguments));
   }
 }

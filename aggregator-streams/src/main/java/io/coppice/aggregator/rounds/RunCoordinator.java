@@ -1,6 +1,7 @@
 package io.coppice.aggregator.rounds;
 
 import static io.coppice.aggregator.UnusableRecordException.throwIf;
+import static io.coppice.aggregator.UnusableRecordException.unusable;
 import static io.coppice.run.Fault.fault;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
@@ -714,10 +715,5 @@ final class RunCoordinator {
     int missing = state.progress().getDigestsMissing() - 1;
     state.progress().setDigestsMissing(missing);
     return missing == 0;
-  }
-
-  private static UnusableRecordException unusable(
-      RejectReason reason, String detail, Object... arguments) {
-    return new UnusableRecordException(Fault.of(reason, detail, arguments));
   }
 }

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.WholeFile;
@@ -164,7 +165,7 @@ public record BundleManifest(
 
   private String digestOfContent() {
     return HexFormat.of()
-        .formatHex(Sha256.newDigest().digest(content().getBytes(StandardCharsets.UTF_8)));
+        .formatHex(ContentDigest.newSha256().digest(content().getBytes(StandardCharsets.UTF_8)));
   }
 
   /** The text whose SHA-256 is the digest. Every line ends with a line feed. */

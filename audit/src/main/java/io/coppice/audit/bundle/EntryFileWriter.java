@@ -1,6 +1,7 @@
 package io.coppice.audit.bundle;
 
 import io.coppice.run.log.LogRecord;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
 import java.io.BufferedOutputStream;
 import java.io.FileOutputStream;
@@ -31,7 +32,7 @@ final class EntryFileWriter implements AutoCloseable {
   private final Topic topic;
   private final int partition;
   private final Path path;
-  private final MessageDigest sha256 = Sha256.newDigest();
+  private final MessageDigest sha256 = ContentDigest.newSha256();
   private FileOutputStream file;
   private DataFileWriter<IndexedRecord> entries;
   private long records;
@@ -51,7 +52,7 @@ final class EntryFileWriter implements AutoCloseable {
     OutputStream out = new DigestOutputStream(new BufferedOutputStream(file, BUFFER_BYTES), sha256);
     entries = new DataFileWriter<>(new SpecificDatumWriter<IndexedRecord>(EntrySchema.of(topic)));
     byte[] name = (runId + "/" + path.getFileName()).getBytes(StandardCharsets.UTF_8);
-    byte[] marker = Arrays.copyOf(Sha256.newDigest().digest(name), SYNC_BYTES);
+    byte[] marker = Arrays.copyOf(ContentDigest.newSha256().digest(name), SYNC_BYTES);
     entries.create(EntrySchema.of(topic), out, marker);
   }
 

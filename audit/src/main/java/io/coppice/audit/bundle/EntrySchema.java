@@ -1,19 +1,8 @@
 package io.coppice.audit.bundle;
 
 import io.coppice.run.log.LogRecord;
-import io.coppice.schemas.AgentJoined;
-import io.coppice.schemas.AggregateShard;
-import io.coppice.schemas.CheckpointShard;
-import io.coppice.schemas.LedgerEntry;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.MetricEntry;
-import io.coppice.schemas.RejectedRecord;
-import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;
-import io.coppice.schemas.UpdateShard;
-import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.util.EnumMap;
 import java.util.List;
@@ -70,7 +59,7 @@ final class EntrySchema {
                 "key", optional(Schema.create(Schema.Type.STRING)), "Key of the record."),
             new Schema.Field(
                 "value",
-                optional(SpecificData.get().getSchema(valueType(topic))),
+                optional(SpecificData.get().getSchema(topic.type())),
                 "Value of the record; null if it has none, or one that cannot be decoded."),
             new Schema.Field(
                 "valueBytes",
@@ -96,23 +85,6 @@ final class EntrySchema {
   private static String name(Topic topic) {
     String suffix = topic.suffix();
     return suffix.substring(0, 1).toUpperCase(Locale.ROOT) + suffix.substring(1) + "Entry";
-  }
-
-  private static Class<? extends SpecificRecord> valueType(Topic topic) {
-    return switch (topic) {
-      case RUNS -> TrainingRun.class;
-      case COMMANDS -> RunCommand.class;
-      case AGENTS -> AgentJoined.class;
-      case UPDATES -> UpdateShard.class;
-      case SUBMISSIONS -> UpdateSubmitted.class;
-      case ROUNDS -> LedgerEntry.class;
-      case AGGREGATES, IMPORTANCE -> AggregateShard.class;
-      case MASKS -> MaskPublished.class;
-      case CHECKPOINTS, MODELS -> CheckpointShard.class;
-      case METRICS -> MetricEntry.class;
-      case REJECTS -> RejectedRecord.class;
-      case CHECKS, CLOSES, DIGESTS, TICKS -> throw new IllegalArgumentException(topic.suffix());
-    };
   }
 
   static IndexedRecord toEntry(LogRecord log) {

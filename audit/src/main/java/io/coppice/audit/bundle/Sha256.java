@@ -1,11 +1,11 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.schemas.ContentDigest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.function.IntConsumer;
 
@@ -16,14 +16,6 @@ final class Sha256 {
 
   private Sha256() {}
 
-  static MessageDigest newDigest() {
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every Java platform has SHA-256", e);
-    }
-  }
-
   /**
    * The digest of a file's bytes.
    *
@@ -31,7 +23,7 @@ final class Sha256 {
    * @return 64 lower-case hexadecimal digits
    */
   static String of(Path file, IntConsumer read) throws IOException {
-    MessageDigest digest = newDigest();
+    MessageDigest digest = ContentDigest.newSha256();
     byte[] chunk = new byte[CHUNK];
     try (InputStream in = Files.newInputStream(file)) {
       for (int n = in.read(chunk); n >= 0; n = in.read(chunk)) {

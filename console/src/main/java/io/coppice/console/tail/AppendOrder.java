@@ -1,6 +1,7 @@
 package io.coppice.console.tail;
 
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.Place;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -25,14 +26,14 @@ final class AppendOrder {
           .thenComparing(Entry::topic)
           .thenComparingInt(Entry::partition);
 
-  private final Map<LogPartition, Queue<Entry>> waiting = new HashMap<>();
+  private final Map<Place, Queue<Entry>> waiting = new HashMap<>();
 
   /** The first record of each queue. */
   private final PriorityQueue<Entry> heads = new PriorityQueue<>(ORDER);
 
   /** Adds a record. Records of a partition must come in the order of their offsets. */
   void add(Entry entry) {
-    Queue<Entry> queue = waiting.computeIfAbsent(LogPartition.of(entry), p -> new ArrayDeque<>());
+    Queue<Entry> queue = waiting.computeIfAbsent(Place.of(entry), p -> new ArrayDeque<>());
     if (queue.isEmpty()) {
       heads.add(entry);
     }
@@ -40,7 +41,7 @@ final class AppendOrder {
   }
 
   /** Whether the queue of a partition has records. */
-  boolean holds(LogPartition partition) {
+  boolean holds(Place partition) {
     Queue<Entry> queue = waiting.get(partition);
     return queue != null && !queue.isEmpty();
   }
@@ -55,12 +56,12 @@ final class AppendOrder {
    *
    * @param unfinished partitions with older records to come
    */
-  List<Entry> drain(Set<LogPartition> unfinished) {
+  List<Entry> drain(Set<Place> unfinished) {
     List<Entry> ordered = new ArrayList<>();
     boolean isKnown = unfinished.stream().allMatch(this::holds);
     while (isKnown && !heads.isEmpty()) {
       Entry next = heads.remove();
-      LogPartition partition = LogPartition.of(next);
+      Place partition = Place.of(next);
       Queue<Entry> queue = waiting.get(partition);
       queue.remove();
       ordered.add(next);

@@ -2,6 +2,7 @@ package io.coppice.console.tail;
 
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.Place;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,7 +21,7 @@ import java.util.Set;
 public final class LogTail {
 
   private final LogReader reader;
-  private final List<LogPartition> partitions = new ArrayList<>();
+  private final List<Place> partitions = new ArrayList<>();
   private final AppendOrder order = new AppendOrder();
   private boolean caughtUp;
 
@@ -28,7 +29,7 @@ public final class LogTail {
     this.reader = reader;
     for (Topic topic : topics) {
       for (int p = 0; p < reader.partitions(topic); p++) {
-        partitions.add(new LogPartition(topic, p));
+        partitions.add(new Place(topic, p));
       }
     }
   }
@@ -60,23 +61,23 @@ public final class LogTail {
   }
 
   private void readFromWhereItIsNeeded() {
-    Set<LogPartition> unfinished = unfinished();
+    Set<Place> unfinished = unfinished();
     caughtUp = unfinished.isEmpty();
-    for (LogPartition partition : partitions) {
-      if (caughtUp || unfinished.contains(partition) && !order.holds(partition)) {
-        reader.resume(partition.topic(), partition.number());
+    for (Place place : partitions) {
+      if (caughtUp || unfinished.contains(place) && !order.holds(place)) {
+        reader.resume(place.topic(), place.partition());
       } else {
-        reader.pause(partition.topic(), partition.number());
+        reader.pause(place.topic(), place.partition());
       }
     }
   }
 
   /** Partitions with unread records from before the start. */
-  private Set<LogPartition> unfinished() {
-    Set<LogPartition> unfinished = new HashSet<>();
-    for (LogPartition partition : partitions) {
-      if (!reader.hasReachedEnd(partition.topic(), partition.number())) {
-        unfinished.add(partition);
+  private Set<Place> unfinished() {
+    Set<Place> unfinished = new HashSet<>();
+    for (Place place : partitions) {
+      if (!reader.hasReachedEnd(place.topic(), place.partition())) {
+        unfinished.add(place);
       }
     }
     return unfinished;

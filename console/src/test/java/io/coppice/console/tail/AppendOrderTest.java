@@ -3,6 +3,7 @@ package io.coppice.console.tail;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.Place;
 import io.coppice.schemas.Topic;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,13 +20,13 @@ import org.junit.jupiter.api.Test;
 
 class AppendOrderTest {
 
-  private static final LogPartition FIRST = new LogPartition(Topic.UPDATES, 0);
-  private static final LogPartition SECOND = new LogPartition(Topic.UPDATES, 1);
+  private static final Place FIRST = new Place(Topic.UPDATES, 0);
+  private static final Place SECOND = new Place(Topic.UPDATES, 1);
 
   private final AppendOrder order = new AppendOrder();
 
-  private static Entry entry(LogPartition partition, long offset, long timestamp) {
-    return new Entry(partition.topic(), partition.number(), offset, timestamp, "demo", null);
+  private static Entry entry(Place partition, long offset, long timestamp) {
+    return new Entry(partition.topic(), partition.partition(), offset, timestamp, "demo", null);
   }
 
   @Test
@@ -48,8 +49,8 @@ class AppendOrderTest {
 
   @Test
   void sortsRecordsOfOneMillisecondByTopicAndPartition() {
-    Entry closed = entry(new LogPartition(Topic.ROUNDS, 0), 5, 10);
-    Entry submitted = entry(new LogPartition(Topic.SUBMISSIONS, 0), 9, 10);
+    Entry closed = entry(new Place(Topic.ROUNDS, 0), 5, 10);
+    Entry submitted = entry(new Place(Topic.SUBMISSIONS, 0), 9, 10);
     order.add(closed);
     order.add(submitted);
     order.add(entry(SECOND, 0, 10));
@@ -80,7 +81,7 @@ class AppendOrderTest {
       time += steps.get(i);
       int partition = partitions.get(i);
       List<Entry> queue = toDeliver.computeIfAbsent(partition, p -> new ArrayList<>());
-      Entry entry = entry(new LogPartition(Topic.UPDATES, partition), queue.size(), time);
+      Entry entry = entry(new Place(Topic.UPDATES, partition), queue.size(), time);
       appended.add(entry);
       queue.add(entry);
     }
@@ -109,12 +110,12 @@ class AppendOrderTest {
     assertThat(merged.isEmpty()).isTrue();
   }
 
-  private static Set<LogPartition> unfinished(Map<Integer, List<Entry>> toDeliver) {
-    Set<LogPartition> unfinished = new java.util.HashSet<>();
+  private static Set<Place> unfinished(Map<Integer, List<Entry>> toDeliver) {
+    Set<Place> unfinished = new java.util.HashSet<>();
     toDeliver.forEach(
         (partition, queue) -> {
           if (!queue.isEmpty()) {
-            unfinished.add(new LogPartition(Topic.UPDATES, partition));
+            unfinished.add(new Place(Topic.UPDATES, partition));
           }
         });
     return unfinished;

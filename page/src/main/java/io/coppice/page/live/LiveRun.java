@@ -110,21 +110,14 @@ final class LiveRun {
    */
   Optional<MaskPublished> take(Entry entry, long newVersion) {
     version = newVersion;
-    return switch (view.take(entry).orElse(null)) {
-      case LedgerEvent event -> {
-        take(event, entry);
-        yield Optional.empty();
-      }
-      case MetricEntry metric -> {
-        takeMetric(metric.getEvent(), entry.timestamp());
-        yield Optional.empty();
-      }
-      case MaskPublished mask -> {
-        take(mask, entry);
-        yield Optional.of(mask);
-      }
-      case null, default -> Optional.empty();
-    };
+    Object taken = view.take(entry).orElse(null);
+    switch (taken) {
+      case LedgerEvent event -> take(event, entry);
+      case MetricEntry metric -> takeMetric(metric.getEvent(), entry.timestamp());
+      case MaskPublished mask -> take(mask, entry);
+      case null, default -> {}
+    }
+    return taken instanceof MaskPublished mask ? Optional.of(mask) : Optional.empty();
   }
 
   // Records

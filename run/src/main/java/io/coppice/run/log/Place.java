@@ -5,6 +5,10 @@ import io.coppice.schemas.Topic;
 /** A partition of the log. */
 public record Place(Topic topic, int partition) {
 
+  public static Place of(LogReader.Entry entry) {
+    return new Place(entry.topic(), entry.partition());
+  }
+
   /** Such as {@code updates-3}. */
   @Override
   public String toString() {

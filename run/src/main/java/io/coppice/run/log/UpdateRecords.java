@@ -108,4 +108,17 @@ public record UpdateRecords(List<UpdateShard> shards, UpdateSubmitted submission
     }
     writer.sendByRun(Topic.SUBMISSIONS, serdes.submissions, runId, submission);
   }
+
+  /** Starts a statement without figures of training. {@link #of} adds shards and signature. */
+  public static UpdateSubmitted.Builder statement(RunDefinition run, int round, String sender) {
+    return UpdateSubmitted.newBuilder()
+        .setRunId(run.id())
+        .setRound(round)
+        .setAgentId(sender)
+        .setTrainLoss(0)
+        .setTrainSeconds(0)
+        .setPayloadBytes(0)
+        .setShards(List.of())
+        .setSignature(ByteBuffer.allocate(0));
+  }
 }
