@@ -199,7 +199,7 @@ final class LocalWork implements AutoCloseable {
     InitialPruner.Progress progress =
         (localRound, trainAccuracy, decisions, density) -> {
           if (cancelled.getAsBoolean()) {
-            throw new InterruptedException("Initial pruning was cancelled.");
+            throw new CancellationException("Initial pruning was cancelled.");
           }
           if (localRound % REPORT_EVERY == 0) {
             report.accept(
@@ -213,9 +213,10 @@ final class LocalWork implements AutoCloseable {
           }
         };
     long start = System.nanoTime();
+    long seed = run.definition().getSeed();
     try (InitialPruner pruner = new InitialPruner(run.architecture(), run.loss(), config)) {
       InitialPruner.Result result =
-          device.compute(() -> prune(pruner, samples, model.parameters(), progress));
+          device.compute(() -> pruner.prune(samples, model.parameters(), cost, seed, progress));
       float[] delta = result.parameters();
       for (int i = 0; i < delta.length; i++) {
         delta[i] -= model.parameters()[i];
@@ -233,17 +234,6 @@ final class LocalWork implements AutoCloseable {
               Optional.empty()));
     } catch (CancellationException e) {
       return Optional.empty();
-    }
-  }
-
-  private InitialPruner.Result prune(
-      InitialPruner pruner, Dataset samples, float[] initial, InitialPruner.Progress progress) {
-    try {
-      return pruner.prune(samples, initial, cost, run.definition().getSeed(), progress);
-    } catch (InterruptedException e) {
-      CancellationException cancelled = new CancellationException("Initial pruning was cancelled.");
-      cancelled.initCause(e);
-      throw cancelled;
     }
   }
 

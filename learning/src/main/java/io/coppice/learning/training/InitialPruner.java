@@ -16,6 +16,7 @@ import io.coppice.learning.pruning.MaskDecision;
 import io.coppice.learning.random.SplitMix64;
 import java.util.Arrays;
 import java.util.OptionalDouble;
+import java.util.concurrent.CancellationException;
 
 /**
  * The stage before round 0: one agent trains and prunes the model on some of its own samples
@@ -78,10 +79,9 @@ public final class InitialPruner implements AutoCloseable {
      * @param trainAccuracy as last evaluated
      * @param decisions mask decisions so far
      * @param density fraction of prunable weights that is active
-     * @throws InterruptedException to end the stage without a result
+     * @throws CancellationException to end the stage without a result
      */
-    void completed(int localRound, double trainAccuracy, int decisions, double density)
-        throws InterruptedException;
+    void completed(int localRound, double trainAccuracy, int decisions, double density);
   }
 
   /**
@@ -113,13 +113,12 @@ public final class InitialPruner implements AutoCloseable {
    * @param data the agent's images
    * @param initial the parameters to start from, in layout order; not changed
    * @param seed of the choice of samples
-   * @throws InterruptedException if the thread was interrupted, or {@code progress} throws it
+   * @throws CancellationException if the thread was interrupted, or {@code progress} throws it
    * @throws IllegalArgumentException if an argument does not fit the network, or the data has less
    *     than one batch
    * @throws IllegalStateException if training diverges
    */
-  public Result prune(Dataset data, float[] initial, CostModel cost, long seed, Progress progress)
-      throws InterruptedException {
+  public Result prune(Dataset data, float[] initial, CostModel cost, long seed, Progress progress) {
     LabelledBatch.checkFits(data, architecture);
     checkArgument(
         initial.length == layout.size(),
@@ -176,13 +175,13 @@ public final class InitialPruner implements AutoCloseable {
       network.load(parameters, mask);
     }
 
-    Result run(Progress progress) throws InterruptedException {
+    Result run(Progress progress) {
       int start = 0;
       double accuracy = 0;
       int round = 0;
       while (round < config.maxRounds() && stableInARow < config.stableDecisions()) {
         if (Thread.interrupted()) {
-          throw new InterruptedException("Initial pruning was interrupted.");
+          throw new CancellationException("Initial pruning was interrupted.");
         }
         round++;
         if ((round - 1) % config.evaluateEvery() == 0) {

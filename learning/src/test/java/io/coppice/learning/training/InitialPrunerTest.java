@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.OptionalDouble;
+import java.util.concurrent.CancellationException;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -154,7 +155,7 @@ class InitialPrunerTest {
                         rounds.add(round);
                         Thread.currentThread().interrupt();
                       }))
-          .isInstanceOf(InterruptedException.class);
+          .isInstanceOf(CancellationException.class);
       assertThat(rounds).containsExactly(1);
     }
   }
@@ -175,8 +176,7 @@ class InitialPrunerTest {
         .hasMessageContaining("diverged in local round");
   }
 
-  private InitialPruner.Result prune(InitialPruner.Config config, List<Report> reports)
-      throws InterruptedException {
+  private InitialPruner.Result prune(InitialPruner.Config config, List<Report> reports) {
     try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, config)) {
       return pruner.prune(
           data,
@@ -188,7 +188,7 @@ class InitialPrunerTest {
     }
   }
 
-  private int firstDecision() throws InterruptedException {
+  private int firstDecision() {
     List<Report> reports = new ArrayList<>();
     prune(CONFIG, reports);
     return reports.stream().filter(r -> r.decisions() == 1).findFirst().orElseThrow().round();
