@@ -53,14 +53,11 @@ public final class Mask {
     List<BitSet> copies = new ArrayList<>();
     for (int l = 0; l < layers.size(); l++) {
       ParameterTensor weight = layout.prunable().get(l);
-      if (layers.get(l).length() > weight.size()) {
-        throw new IllegalArgumentException(
-            "The mask of layer "
-                + weight.layer()
-                + " has a bit beyond its "
-                + weight.size()
-                + " weights.");
-      }
+      checkArgument(
+          layers.get(l).length() <= weight.size(),
+          "The mask of layer %s has a bit beyond its %d weights.",
+          weight.layer(),
+          weight.size());
       copies.add((BitSet) layers.get(l).clone());
     }
     return new Mask(layout, copies);

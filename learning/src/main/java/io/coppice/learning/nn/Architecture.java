@@ -39,12 +39,11 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
 
   private static LayerStack stack(
       String network, int channels, int height, int width, int classes) {
-    if (!Networks.BY_NAME.containsKey(network)) {
-      throw new IllegalArgumentException(
-          String.format(
-              "There is no network \"%s\". Choose from %s.",
-              network, String.join(", ", Networks.BY_NAME.keySet())));
-    }
+    checkArgument(
+        Networks.BY_NAME.containsKey(network),
+        "There is no network \"%s\". Choose from %s.",
+        network,
+        String.join(", ", Networks.BY_NAME.keySet()));
     checkArgument(classes >= 1, "A network needs an output, not %d.", classes);
     checkArgument(
         channels >= 1 && height >= 1 && width >= 1,

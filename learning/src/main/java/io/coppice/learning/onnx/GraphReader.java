@@ -590,9 +590,9 @@ final class GraphReader {
   private Value softmax(Node node, Attributes attributes) {
     Value x = value(node, 0);
     long axis = attributes.integer("axis", graph.operatorSet() < 13 ? 1 : -1);
-    if (x.shape().size() != 1 || axis != 1 && axis != -1) {
-      throw new IllegalArgumentException("it must be over the classes, the only axis of samples");
-    }
+    checkArgument(
+        x.shape().size() == 1 && (axis == 1 || axis == -1),
+        "it must be over the classes, the only axis of samples");
     return softmax(x, node, node.type());
   }
 

@@ -38,9 +38,7 @@ final class Scalings {
           constantFirst ? v -> operator.applyAsDouble(c, v) : v -> operator.applyAsDouble(v, c);
       double shift = function.applyAsDouble(0);
       double factor = function.applyAsDouble(1) - shift;
-      if (!isLine(function, factor, shift)) {
-        throw new IllegalArgumentException("the input is only scaled with +, -, * and /");
-      }
+      checkArgument(isLine(function, factor, shift), "the input is only scaled with +, -, * and /");
       factors.add((float) factor);
       shifts.add((float) shift);
     }

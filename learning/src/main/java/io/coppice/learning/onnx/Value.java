@@ -205,20 +205,17 @@ final class Value {
 
   /** The layers that compute this value from an earlier one. Each has only one place. */
   List<LayerSpec> layersSince(Value ancestor) {
-    if (refusal != null) {
-      throw new IllegalArgumentException(refusal);
-    }
+    checkArgument(refusal == null, refusal);
     Deque<LayerSpec> layers = new ArrayDeque<>();
     for (Value value = this; value != ancestor; value = value.parent) {
       if (value.layer == null) {
         continue;
       }
-      if (value.taken) {
-        throw new IllegalArgumentException(
-            "A value is used in several branches that do not meet again in one place. Coppice reads"
-                + " layers one after another, and blocks whose branches start at one value and end"
-                + " in one sum, product or torch.cat.");
-      }
+      checkArgument(
+          !value.taken,
+          "A value is used in several branches that do not meet again in one place. Coppice reads"
+              + " layers one after another, and blocks whose branches start at one value and end"
+              + " in one sum, product or torch.cat.");
       value.taken = true;
       layers.addFirst(value.layer);
     }

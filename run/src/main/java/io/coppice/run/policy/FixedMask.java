@@ -1,5 +1,7 @@
 package io.coppice.run.policy;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import io.coppice.schemas.TrainingRun;
 
 /** Trains with the final mask of another run. Subclasses differ in the initial weights. */
@@ -8,9 +10,9 @@ abstract class FixedMask extends UndecidedPolicy {
   @Override
   public void check(TrainingRun run) {
     PolicyChecks.noInitialPruning(this, run);
-    if (run.getStart() == null) {
-      throw new IllegalArgumentException(
-          "Policy " + name() + " needs the mask of a finished run. 'coppice compare' sets it.");
-    }
+    checkArgument(
+        run.getStart() != null,
+        "Policy %s needs the mask of a finished run. 'coppice compare' sets it.",
+        name());
   }
 }

@@ -39,11 +39,10 @@ public final class Online implements MaskPolicy {
   @Override
   public void check(TrainingRun run) {
     PolicyChecks.fullMask(this, run);
-    if (ImportedNetwork.density(run) < 1) {
-      throw new IllegalArgumentException(
-          "Policy online compares all weights by size, but model.file is pruned already. Use"
-              + " another policy.");
-    }
+    checkArgument(
+        ImportedNetwork.density(run) >= 1,
+        "Policy online compares all weights by size, but model.file is pruned already. Use"
+            + " another policy.");
     checkArgument(
         run.getEvaluation().getEvery() < run.getRounds(),
         "Policy online decides from the second evaluation on, after round %d, so the run"

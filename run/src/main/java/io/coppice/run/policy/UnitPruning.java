@@ -65,13 +65,11 @@ public final class UnitPruning implements MaskPolicy {
   public void check(TrainingRun run) {
     PolicyChecks.fullMask(this, run);
     Double target = run.getPruning().getTargetCost();
-    if (target == null || !(target > 0 && target < 1)) {
-      throw new IllegalArgumentException(
-          String.format(
-              "Policy units needs pruning.target-cost above 0 and below 1, not %s: 0.2 makes the"
-                  + " model five times cheaper.",
-              target == null ? "none" : target));
-    }
+    checkArgument(
+        target != null && target > 0 && target < 1,
+        "Policy units needs pruning.target-cost above 0 and below 1, not %s: 0.2 makes the"
+            + " model five times cheaper.",
+        target == null ? "none" : target);
     checkArgument(
         run.getRounds() >= LEAST_ROUNDS,
         "Policy units decides %d times, so the run needs at least %d rounds, not %d.",
