@@ -32,10 +32,6 @@ final class EvidenceOption {
   static final class Bundle {
     @Option(names = "--bundle", paramLabel = "DIR", required = true)
     private Path dir;
-
-    Open open() {
-      return EvidenceOption.openBundle("--bundle", dir);
-    }
   }
 
   /**
@@ -98,7 +94,7 @@ final class EvidenceOption {
    */
   Open open() throws InterruptedException {
     if (bundle != null) {
-      return bundle.open();
+      return openBundle("--bundle", bundle.dir);
     }
     if (directory != null) {
       return openDirectory(directory);

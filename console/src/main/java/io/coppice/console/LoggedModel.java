@@ -21,22 +21,10 @@ public final class LoggedModel {
    * @throws UserError if the run or the model does not exist
    */
   static TrainedModel find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
-    return find(open, run(open, runId), round);
-  }
-
-  /**
-   * Finds a run.
-   *
-   * @param runId the run; the newest if it is empty
-   * @throws UserError if there is no such run
-   */
-  static RunDefinition run(OpenLog open, Optional<String> runId) {
-    return open.log()
-        .find(runId)
-        .orElseThrow(
-            () ->
-                UserError.badInput(
-                    "The log has no run" + runId.map(id -> " " + id).orElse("") + "."));
+    String name = runId.map(id -> " " + id).orElse("");
+    RunDefinition run =
+        open.log().find(runId).orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
+    return find(open, run, round);
   }
 
   /** Folds the model of a run. */

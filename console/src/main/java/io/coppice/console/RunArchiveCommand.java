@@ -178,7 +178,7 @@ final class RunArchiveCommand extends Subcommand {
           inTheWay.add(run);
           return entry.offset();
         }
-        bytes += entry.value() == null ? 0 : entry.value().length;
+        bytes += entry.bytes();
       }
     }
     return reader.position(topic, partition).orElseThrow();

@@ -29,7 +29,6 @@ import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
@@ -51,6 +50,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -420,7 +420,7 @@ public final class EdgeAgent extends Supervised.Work {
     RunModel model = follower.model().orElseThrow();
     Optional<ClientUpdate> update =
         round.getRound() == RunDefinition.INITIAL_PRUNING_ROUND
-            ? work.pruneInitially(model, this::reportProgress, () -> stopped)
+            ? work.pruneInitially(model, this::report, () -> stopped)
             : Optional.of(work.train(model, round.getImportance()));
     if (update.isPresent() && !stopped) {
       submit(update.get());
@@ -480,17 +480,15 @@ public final class EdgeAgent extends Supervised.Work {
         Digests.brief(basis.getClosed()));
   }
 
-  private void reportProgress(InitialPruningProgress progress) {
+  private void report(SpecificRecord metric) {
     writer.begin();
-    writer.sendMetric(log.serdes(), progress);
+    writer.sendMetric(log.serdes(), metric);
     writer.commit();
   }
 
   private void evaluate(FoldedRound round) {
     RoundEvaluated result = work.evaluate(round);
-    writer.begin();
-    writer.sendMetric(log.serdes(), result);
-    writer.commit();
+    report(result);
     metrics.evaluated(result);
   }
 

@@ -44,11 +44,8 @@ final class KafkaExits {
   }
 
   private static boolean tellListeners(int status) {
-    boolean told = false;
-    for (IntConsumer listener : LISTENERS) {
-      listener.accept(status);
-      told = true;
-    }
-    return told;
+    Set<IntConsumer> listeners = Set.copyOf(LISTENERS);
+    listeners.forEach(listener -> listener.accept(status));
+    return !listeners.isEmpty();
   }
 }

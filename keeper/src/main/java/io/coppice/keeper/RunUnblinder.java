@@ -335,12 +335,9 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
 
   private void joined(KeeperKeys keys) {
     published = keys;
-    boolean own =
-        memory != null
-            && published
-                .getX25519()
-                .equals(ByteBuffer.wrap(memory.keys().x25519().getPublic().getEncoded()));
-    hasLostKeys = !own;
+    hasLostKeys =
+        memory == null
+            || !keys.getX25519().equals(Signatures.encode(memory.keys().x25519().getPublic()));
   }
 
   private void closed(int round) {

@@ -77,7 +77,7 @@ final class LogTail {
     for (Entry entry : fetched.entries()) {
       parts.get(Place.of(entry)).entries.put(entry.offset(), entry);
       order.add(entry);
-      bytes += size(entry);
+      bytes += entry.bytes();
     }
     Set<Place> changed = new HashSet<>();
     fetched
@@ -95,7 +95,7 @@ final class LogTail {
       Part part = parts.get(Place.of(oldest));
       part.entries.remove(oldest.offset());
       part.from = oldest.offset() + 1;
-      bytes -= size(oldest);
+      bytes -= oldest.bytes();
     }
     waiting.forEach(
         (news, places) -> {
@@ -103,10 +103,6 @@ final class LogTail {
             news.countDown();
           }
         });
-  }
-
-  static int size(Entry entry) {
-    return entry.value() == null ? 0 : entry.value().length;
   }
 
   /** Whether all records from an offset on are in memory. */
@@ -148,11 +144,11 @@ final class LogTail {
       Part part = parts.get(at.getKey());
       long position = at.getValue();
       for (Entry entry : part.entries.tailMap(position).values()) {
-        if (size > 0 && size + size(entry) > ANSWER_BYTES) {
+        if (size > 0 && size + entry.bytes() > ANSWER_BYTES) {
           break;
         }
         entries.add(entry);
-        size += size(entry);
+        size += entry.bytes();
         position = entry.offset() + 1;
       }
       if (part.entries.tailMap(position).isEmpty()) {

@@ -96,7 +96,8 @@ final class FieldText {
   private static String value(Object value) {
     return switch (value) {
       case IndexedRecord record -> "{" + named(record) + "}";
-      case Collection<?> list -> "[" + list(list, FieldText::value) + "]";
+      case Collection<?> list ->
+          "[" + Figures.list(list.stream().map(FieldText::value).toList(), SHOWN_ELEMENTS) + "]";
       case ByteBuffer bytes -> digest(bytes);
       case Integer number -> count(number);
       case Long number -> count(number);
@@ -104,12 +105,6 @@ final class FieldText {
       case null -> "null";
       default -> PlainText.line(value.toString());
     };
-  }
-
-  /** The first elements of a list and the number of further ones. */
-  static <T> String list(
-      Collection<? extends T> elements, java.util.function.Function<T, String> text) {
-    return Figures.list(elements.stream().map(text).toList(), SHOWN_ELEMENTS);
   }
 
   /** A summary of a tensor. */

@@ -3,6 +3,7 @@ package io.coppice.learning.model;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 
@@ -155,10 +156,8 @@ public final class Mask {
    * byte (i div 8).
    */
   public byte[] bitmap(int layer) {
-    byte[] bitmap = new byte[bitmapBytes(layout.prunable().get(layer).size())];
-    byte[] used = layers.get(layer).toByteArray();
-    System.arraycopy(used, 0, bitmap, 0, used.length);
-    return bitmap;
+    int bytes = bitmapBytes(layout.prunable().get(layer).size());
+    return Arrays.copyOf(layers.get(layer).toByteArray(), bytes);
   }
 
   /** Indexes of the active parameters, in layout order. */
@@ -240,7 +239,7 @@ public final class Mask {
       for (int i = bits.nextClearBit(0); i < tensor.size(); ) {
         int end = bits.nextSetBit(i);
         end = end < 0 ? tensor.size() : end;
-        java.util.Arrays.fill(parameters, tensor.offset() + i, tensor.offset() + end, 0f);
+        Arrays.fill(parameters, tensor.offset() + i, tensor.offset() + end, 0f);
         i = bits.nextClearBit(end);
       }
     }
@@ -249,7 +248,7 @@ public final class Mask {
   /** The mask as factors: 1 for every active parameter, 0 for every pruned one, in layout order. */
   public float[] factors() {
     float[] factors = new float[layout.size()];
-    java.util.Arrays.fill(factors, 1f);
+    Arrays.fill(factors, 1f);
     zeroPruned(factors);
     return factors;
   }

@@ -1,6 +1,5 @@
 package io.coppice.learning.pruning;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.data.DataFormatException;
@@ -9,7 +8,6 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
@@ -200,8 +198,7 @@ public record MaskDecisionCase(
    * are importance per second. {@code stop_reason} is threshold, max_density or exhausted.
    */
   public String toJson(MaskDecision.Result result) {
-    JsonMapper mapper = new JsonMapper();
-    ObjectNode json = mapper.createObjectNode();
+    ObjectNode json = new JsonMapper().createObjectNode();
     json.put("name", name);
     ObjectNode masks = json.putObject("masks_u8");
     for (int l = 0; l < mask.layout().prunable().size(); l++) {
@@ -214,19 +211,12 @@ public record MaskDecisionCase(
     json.put("objective_before", result.objectiveBefore());
     json.put("objective_after", result.objectiveAfter());
     json.put("stop_reason", result.stopReason().name().toLowerCase(Locale.ROOT));
-    try {
-      return mapper.writerWithDefaultPrettyPrinter().writeValueAsString(json);
-    } catch (JsonProcessingException e) {
-      throw new UncheckedIOException(e);
-    }
+    return json.toPrettyString();
   }
 
   private static byte[] bytes(Mask mask, int layer) {
     byte[] bytes = new byte[mask.layout().prunable().get(layer).size()];
-    BitSet bits = mask.bits(layer);
-    for (int i = bits.nextSetBit(0); i >= 0; i = bits.nextSetBit(i + 1)) {
-      bytes[i] = 1;
-    }
+    mask.bits(layer).stream().forEach(i -> bytes[i] = 1);
     return bytes;
   }
 

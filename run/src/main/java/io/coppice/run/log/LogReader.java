@@ -33,6 +33,11 @@ public final class LogReader implements AutoCloseable {
           record.key(),
           record.value());
     }
+
+    /** The length of the value; 0 if there is none. */
+    public int bytes() {
+      return value == null ? 0 : value.length;
+    }
   }
 
   private final RecordSource source;

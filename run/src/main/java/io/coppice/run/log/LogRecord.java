@@ -58,7 +58,7 @@ public record LogRecord(
         entry.key(),
         value,
         fault,
-        entry.value() == null ? 0 : entry.value().length,
+        entry.bytes(),
         fault == null ? null : ByteBuffer.wrap(entry.value()));
   }
 

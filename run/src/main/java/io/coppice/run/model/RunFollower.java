@@ -183,7 +183,7 @@ public final class RunFollower implements AutoCloseable {
   /** Reads and folds new records. Waits if there are none. */
   public void poll(Duration atMost) {
     for (Entry entry : reader.poll(atMost)) {
-      if (isOfRun(entry)) {
+      if (LogKeys.isOfRun(entry.key(), run.id())) {
         take(entry);
       }
     }
@@ -199,18 +199,14 @@ public final class RunFollower implements AutoCloseable {
     aggregatePositions.forEach(position -> position.forgetBefore(fold.nextRound()));
   }
 
-  private boolean isOfRun(Entry entry) {
-    return LogKeys.isOfRun(entry.key(), run.id());
-  }
-
   private void take(Entry entry) {
     switch (entry.topic()) {
       case ROUNDS -> {
-        ledgerBytesRead += size(entry);
+        ledgerBytesRead += entry.bytes();
         records.ledger(entry).ifPresent(this::takeLedger);
       }
       case MASKS -> {
-        count(entry);
+        bytesRead += entry.bytes();
         records
             .mask(entry)
             .ifPresent(
@@ -221,26 +217,18 @@ public final class RunFollower implements AutoCloseable {
       }
       case SUBMISSIONS -> records.submission(entry).ifPresent(fold::onSubmission);
       case CHECKPOINTS -> {
-        count(entry);
+        bytesRead += entry.bytes();
         records
             .checkpoint(entry)
             .filter(shard -> !checkpoints.add(shard))
             .ifPresent(shard -> ignored.ignored(otherCheckpoint(entry, shard)));
       }
       case AGGREGATES, IMPORTANCE -> {
-        count(entry);
+        bytesRead += entry.bytes();
         records.aggregate(entry).ifPresent(shard -> takeAggregate(entry, shard));
       }
       default -> throw new IllegalStateException("not followed: " + entry.topic());
     }
-  }
-
-  private void count(Entry entry) {
-    bytesRead += size(entry);
-  }
-
-  private static int size(Entry entry) {
-    return entry.value() == null ? 0 : entry.value().length;
   }
 
   private void takeAggregate(Entry entry, AggregateShard shard) {

@@ -170,22 +170,18 @@ public final class RunView implements AutoCloseable {
 
   /** Reads new records. Waits if there are none. */
   public void poll(Duration atMost) {
-    for (Entry entry : reader.poll(atMost)) {
-      if (run.id().equals(entry.key())) {
-        take(entry);
-      }
+    reader.poll(atMost).forEach(this::takeIfOfRun);
+  }
+
+  private void takeIfOfRun(Entry entry) {
+    if (run.id().equals(entry.key())) {
+      take(entry);
     }
   }
 
   /** Reads everything that the log held when the view was opened. */
   public RunView readHistory() {
-    Log.readToEnd(
-        reader,
-        entry -> {
-          if (run.id().equals(entry.key())) {
-            take(entry);
-          }
-        });
+    Log.readToEnd(reader, this::takeIfOfRun);
     return this;
   }
 

@@ -32,15 +32,6 @@ public final class Verdict {
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  /** A figure with its name, such as {@code accuracy 0.9512}. */
-  public record Figure(String name, String value) {
-
-    @Override
-    public String toString() {
-      return name + " " + value;
-    }
-  }
-
   private final RunDefinition run;
   private final RoundEvaluated evaluated;
 
@@ -76,49 +67,43 @@ public final class Verdict {
   }
 
   /** All figures but those of single classes, the most important first. */
-  public List<Figure> figures() {
-    List<Figure> figures = new ArrayList<>();
+  private List<String> figures() {
+    List<String> figures = new ArrayList<>();
     switch (answers) {
       case ClassAnswers classes -> addClasses(classes, figures);
       case NumberAnswers numbers -> addNumbers(numbers, figures);
       case null -> {
         if (isJudged()) {
-          figures.add(new Figure("accuracy", decimals(evaluated.getAccuracy(), 4)));
+          figures.add("accuracy " + decimals(evaluated.getAccuracy(), 4));
         }
       }
     }
-    figures.add(new Figure("loss", decimals(evaluated.getLoss(), 4)));
+    figures.add("loss " + decimals(evaluated.getLoss(), 4));
     return figures;
   }
 
-  private void addClasses(ClassAnswers classes, List<Figure> figures) {
+  private void addClasses(ClassAnswers classes, List<String> figures) {
     classes
         .rare()
         .ifPresent(
             rare -> {
-              figures.add(new Figure("balanced accuracy", decimals(classes.balancedAccuracy(), 4)));
-              figures.add(
-                  new Figure("F1", decimals(classes.f1(rare), 4) + " (" + name(rare) + ")"));
+              figures.add("balanced accuracy " + decimals(classes.balancedAccuracy(), 4));
+              figures.add("F1 " + decimals(classes.f1(rare), 4) + " (" + name(rare) + ")");
             });
-    classes.auc().ifPresent(auc -> figures.add(new Figure("AUC", decimals(auc, 4))));
+    classes.auc().ifPresent(auc -> figures.add("AUC " + decimals(auc, 4)));
     int largest = classes.largest();
     figures.add(
-        new Figure(
-            "accuracy",
-            String.format(
-                "%s (always %s: %s)",
-                decimals(classes.accuracy(), 4),
-                name(largest),
-                decimals(classes.share(largest), 4))));
+        String.format(
+            "accuracy %s (always %s: %s)",
+            decimals(classes.accuracy(), 4), name(largest), decimals(classes.share(largest), 4)));
   }
 
-  private void addNumbers(NumberAnswers numbers, List<Figure> figures) {
+  private void addNumbers(NumberAnswers numbers, List<String> figures) {
     figures.add(
-        new Figure(
-            "mean absolute error",
-            String.format(
-                "%s (always the mean: %s)", inUnit(numbers.error()), inUnit(numbers.distance()))));
-    numbers.r2().ifPresent(r2 -> figures.add(new Figure("R²", decimals(r2, 4))));
+        String.format(
+            "mean absolute error %s (always the mean: %s)",
+            inUnit(numbers.error()), inUnit(numbers.distance())));
+    numbers.r2().ifPresent(r2 -> figures.add("R² " + decimals(r2, 4)));
   }
 
   private String inUnit(double value) {
@@ -180,13 +165,7 @@ public final class Verdict {
   /** All figures as one line. */
   @Override
   public String toString() {
-    return figures().stream().map(Figure::toString).collect(Collectors.joining(", "));
-  }
-
-  /** Adds all figures. */
-  public void writeTo(ObjectNode json) {
-    addTo(json);
-    explain(json);
+    return String.join(", ", figures());
   }
 
   /** Adds the figures of a curve. */
@@ -210,8 +189,9 @@ public final class Verdict {
     }
   }
 
-  /** Adds what helps to judge them: the simplest guess, and the figures of each class. */
-  private void explain(ObjectNode json) {
+  /** Adds all figures, also the simplest guess and those of each class. */
+  public void writeTo(ObjectNode json) {
+    addTo(json);
     json.put("scoreName", scoreName());
     switch (answers) {
       case ClassAnswers classes -> {
