@@ -30,7 +30,6 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
@@ -318,15 +317,7 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private CostProfile measure() throws InterruptedException {
-    LocalTraining training = run.definition().getTraining();
-    CostProfiler.Profile computation =
-        device.profile(
-            run.architecture(),
-            run.loss(),
-            training.getBatchSize(),
-            training.getLocalSteps(),
-            run.accumulatesImportance(),
-            () -> stopped);
+    CostProfiler.Profile computation = device.profile(run, () -> stopped);
     return CostProfile.newBuilder()
         .setFixedSeconds(computation.fixedSeconds())
         .setComputationSecondsPerWeight(

@@ -97,9 +97,7 @@ final class LocalWork implements AutoCloseable {
     float[] importance =
         upload && accumulated == null ? new float[run.layout().size()] : accumulated;
     return device.train(
-        run.architecture(),
-        run.loss(),
-        training.getBatchSize(),
+        run,
         trainer -> {
           long start = System.nanoTime();
           LocalUpdate update =
@@ -251,7 +249,7 @@ final class LocalWork implements AutoCloseable {
 
   @Override
   public void close() {
-    device.free(run.architecture(), run.loss(), training.getBatchSize());
+    device.free(run);
     if (evaluator != null) {
       evaluator.close();
     }

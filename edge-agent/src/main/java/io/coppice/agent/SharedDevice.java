@@ -36,7 +36,11 @@ public final class SharedDevice implements AutoCloseable {
 
   private static final Duration REST = Duration.ofSeconds(3);
 
-  private record Shape(Architecture architecture, Loss loss, int batchSize) {}
+  private record Shape(Architecture architecture, Loss loss, int batchSize) {
+    Shape(RunDefinition run) {
+      this(run.architecture(), run.loss(), run.definition().getTraining().getBatchSize());
+    }
+  }
 
   private record Round(Shape shape, int localSteps, boolean withImportance) {}
 
@@ -81,14 +85,15 @@ public final class SharedDevice implements AutoCloseable {
   }
 
   /** Trains as soon as there is a place. */
-  <V> V train(Architecture architecture, Loss loss, int batchSize, Function<LocalTrainer, V> work)
-      throws InterruptedException {
-    Shape shape = new Shape(architecture, loss, batchSize);
+  <V> V train(RunDefinition run, Function<LocalTrainer, V> work) throws InterruptedException {
+    Shape shape = new Shape(run);
     return compute(
         () -> {
           LocalTrainer lent = idle(shape).poll();
           LocalTrainer trainer =
-              lent == null ? new LocalTrainer(architecture, loss, batchSize) : lent;
+              lent == null
+                  ? new LocalTrainer(shape.architecture, shape.loss, shape.batchSize)
+                  : lent;
           try {
             return work.apply(trainer);
           } finally {
@@ -102,8 +107,8 @@ public final class SharedDevice implements AutoCloseable {
   }
 
   /** Frees the idle trainers of a network. In a series of runs, each has another one. */
-  void free(Architecture architecture, Loss loss, int batchSize) {
-    Queue<LocalTrainer> trainers = idle.remove(new Shape(architecture, loss, batchSize));
+  void free(RunDefinition run) {
+    Queue<LocalTrainer> trainers = idle.remove(new Shape(run));
     if (trainers != null) {
       Stream.generate(trainers::poll).takeWhile(Objects::nonNull).forEach(LocalTrainer::close);
     }
@@ -116,21 +121,18 @@ public final class SharedDevice implements AutoCloseable {
    * @param cancelled asked while it is measured
    * @throws InterruptedException if the thread was interrupted, or it was cancelled
    */
-  CostProfiler.Profile profile(
-      Architecture architecture,
-      Loss loss,
-      int batchSize,
-      int localSteps,
-      boolean withImportance,
-      BooleanSupplier cancelled)
+  CostProfiler.Profile profile(RunDefinition run, BooleanSupplier cancelled)
       throws InterruptedException {
-    Round round = new Round(new Shape(architecture, loss, batchSize), localSteps, withImportance);
+    Shape shape = new Shape(run);
+    int steps = run.definition().getTraining().getLocalSteps();
+    Round round = new Round(shape, steps, run.accumulatesImportance());
     measuring.lockInterruptibly();
     try {
       CostProfiler.Profile profile = profiles.get(round);
       if (profile == null) {
         CostProfiler profiler =
-            new CostProfiler(architecture, loss, batchSize, localSteps, withImportance);
+            new CostProfiler(
+                shape.architecture, shape.loss, shape.batchSize, steps, round.withImportance);
         places.acquire();
         try {
           profile = profiler.measure(MEASURING_TIME, cancelled);
