@@ -21,13 +21,6 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
 
   public static final ClientConfigFile NONE = new ClientConfigFile(Map.of(), Map.of());
 
-  /** The file cannot be read. The message is one sentence for the user, and names the file. */
-  public static final class UnreadableException extends IllegalArgumentException {
-    UnreadableException(String message, Throwable cause) {
-      super(message, cause);
-    }
-  }
-
   public ClientConfigFile {
     kafka = Map.copyOf(kafka);
     registry = Map.copyOf(registry);
@@ -36,16 +29,16 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
   /**
    * Reads a {@link Properties} file in UTF-8.
    *
-   * @throws UnreadableException if it is missing or cannot be read
+   * @throws IllegalArgumentException if it is missing or cannot be read
    */
   public static ClientConfigFile read(Path file) {
     Properties properties = new Properties();
     try (Reader reader = Files.newBufferedReader(file)) {
       properties.load(reader);
     } catch (NoSuchFileException e) {
-      throw new UnreadableException("There is no file " + file + ".", e);
+      throw new IllegalArgumentException("There is no file " + file + ".", e);
     } catch (IOException | IllegalArgumentException e) {
-      throw new UnreadableException(file + " is not a readable file of client properties.", e);
+      throw new IllegalArgumentException(file + " is not a readable file of client properties.", e);
     }
     Map<String, String> kafka = new TreeMap<>();
     Map<String, String> registry = new TreeMap<>();

@@ -47,7 +47,7 @@ class ClientConfigFileTest {
   @Test
   void namesAMissingFile() {
     assertThatThrownBy(() -> ClientConfigFile.read(directory.resolve("none.properties")))
-        .isInstanceOf(ClientConfigFile.UnreadableException.class)
+        .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("There is no file " + directory.resolve("none.properties") + ".");
   }
 
@@ -56,7 +56,7 @@ class ClientConfigFileTest {
     Path file = file("key=\\u12\n");
 
     assertThatThrownBy(() -> ClientConfigFile.read(file))
-        .isInstanceOf(ClientConfigFile.UnreadableException.class)
+        .isInstanceOf(IllegalArgumentException.class)
         .hasMessage(file + " is not a readable file of client properties.");
   }
 }

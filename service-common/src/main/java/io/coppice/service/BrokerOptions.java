@@ -53,15 +53,11 @@ public class BrokerOptions {
    * @throws UserError if it cannot be read
    */
   final ClientConfigFile clientConfig() {
-    try {
-      return value(commandConfig, "COPPICE_COMMAND_CONFIG")
-          .map(name -> Path.of(name.replace("{agent}", agent)))
-          .or(this::hosted)
-          .map(ClientConfigFile::read)
-          .orElse(ClientConfigFile.NONE);
-    } catch (ClientConfigFile.UnreadableException e) {
-      throw UserError.badInput(e, "--command-config: " + e.getMessage());
-    }
+    return value(commandConfig, "COPPICE_COMMAND_CONFIG")
+        .map(name -> Path.of(name.replace("{agent}", agent)))
+        .or(this::hosted)
+        .map(file -> UserError.reading("--command-config", () -> ClientConfigFile.read(file)))
+        .orElse(ClientConfigFile.NONE);
   }
 
   /** Where 'coppice host' runs, its cluster is the usual one. */

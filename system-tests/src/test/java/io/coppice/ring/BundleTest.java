@@ -274,7 +274,8 @@ class BundleTest {
           record.key(),
           forged,
           null,
-          record.bytes());
+          record.bytes(),
+          null);
     }
 
     @Override

@@ -147,7 +147,8 @@ class ExplainTest {
                       r.key(),
                       value,
                       r.fault(),
-                      r.bytes()));
+                      r.bytes(),
+                      null));
             }
           }
           return Optional.empty();

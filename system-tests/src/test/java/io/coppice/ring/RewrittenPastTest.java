@@ -229,7 +229,7 @@ class RewrittenPastTest {
 
   private static LogRecord at(LogRecord r, long offset, long timestamp) {
     return new LogRecord(
-        r.topic(), r.partition(), offset, timestamp, r.key(), r.value(), null, r.bytes());
+        r.topic(), r.partition(), offset, timestamp, r.key(), r.value(), null, r.bytes(), null);
   }
 
   private static LogRecord closed(MemoryEvidence log, int round) {

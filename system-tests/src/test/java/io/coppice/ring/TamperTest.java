@@ -335,7 +335,8 @@ class TamperTest {
         record.key(),
         null,
         "not in Confluent's wire format",
-        3);
+        3,
+        null);
   }
 
   @Test
@@ -421,7 +422,8 @@ class TamperTest {
         record.key(),
         record.value(),
         null,
-        record.bytes());
+        record.bytes(),
+        null);
   }
 
   @Test

@@ -212,7 +212,8 @@ class VerifierMutantsTest {
         raw.key() == null ? null : new String(raw.key(), StandardCharsets.UTF_8),
         value,
         fault,
-        raw.value() == null ? 0 : raw.value().length);
+        raw.value() == null ? 0 : raw.value().length,
+        null);
   }
 
   private static void replace(MemoryEvidence log, LogRecord record, LogRecord inserted) {

@@ -102,7 +102,7 @@ class BundleRoundTripTest {
       random.nextBytes(bytes);
       log.put(
           switch (random.nextInt(5)) {
-            case 0 -> new LogRecord(topic, partition, offset, 5 * offset, key, null, null, 0);
+            case 0 -> new LogRecord(topic, partition, offset, 5 * offset, key, null, null, 0, null);
             case 1 ->
                 new LogRecord(
                     topic,
@@ -123,7 +123,8 @@ class BundleRoundTripTest {
                     key,
                     RandomRecords.of(valueSchema(topic), random.nextLong()),
                     null,
-                    bytes.length);
+                    bytes.length,
+                    null);
           });
     }
     return log;

@@ -148,7 +148,7 @@ class BundleWriterTest {
     log.add(Topic.REJECTS, 2, "run/delta/0", null);
     LogRecord tooLarge =
         new LogRecord(
-            Topic.REJECTS, 2, 99, 0, "run/x", null, null, ContainerReader.MAX_BLOCK_BYTES);
+            Topic.REJECTS, 2, 99, 0, "run/x", null, null, ContainerReader.MAX_BLOCK_BYTES, null);
     log.put(tooLarge);
     assertThatThrownBy(() -> write(run.run()))
         .isInstanceOf(IOException.class)

@@ -74,7 +74,7 @@ public final class MemoryEvidence implements EvidenceSource {
   public void add(Topic topic, int partition, String key, SpecificRecord value) {
     long last = in(topic, partition).isEmpty() ? 6 : in(topic, partition).lastKey();
     long offset = last + 1 + (last % 5 == 0 ? 1 : 0);
-    put(new LogRecord(topic, partition, offset, 1_000 + offset, key, value, null, 100));
+    put(new LogRecord(topic, partition, offset, 1_000 + offset, key, value, null, 100, null));
   }
 
   /** A copy to tamper with; this log stays as it is. */
@@ -117,7 +117,8 @@ public final class MemoryEvidence implements EvidenceSource {
             place.key(),
             value,
             null,
-            place.bytes()));
+            place.bytes(),
+            null));
   }
 
   public void put(LogRecord record) {

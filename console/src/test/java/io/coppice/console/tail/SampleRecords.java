@@ -54,17 +54,18 @@ final class SampleRecords {
   }
 
   static LogRecord found(Topic topic, String key, SpecificRecord value) {
-    return new LogRecord(topic, 0, 7, TIME.toEpochMilli(), key, value, null, 100);
+    return new LogRecord(topic, 0, 7, TIME.toEpochMilli(), key, value, null, 100, null);
   }
 
   static LogRecord unreadable() {
     String fault = "not in Confluent's\nwire format";
     return new LogRecord(
-        Topic.UPDATES, 3, 7, TIME.toEpochMilli(), "demo/delta/3", null, fault, 1234);
+        Topic.UPDATES, 3, 7, TIME.toEpochMilli(), "demo/delta/3", null, fault, 1234, null);
   }
 
   static LogRecord tombstone() {
-    return new LogRecord(Topic.AGENTS, 0, 7, TIME.toEpochMilli(), "demo/agent-1", null, null, 0);
+    return new LogRecord(
+        Topic.AGENTS, 0, 7, TIME.toEpochMilli(), "demo/agent-1", null, null, 0, null);
   }
 
   static LedgerEntry ledger(Object event) {

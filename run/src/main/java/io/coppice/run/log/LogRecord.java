@@ -28,19 +28,6 @@ public record LogRecord(
     int bytes,
     ByteBuffer raw) {
 
-  /** A record without its raw value. */
-  public LogRecord(
-      Topic topic,
-      int partition,
-      long offset,
-      long timestamp,
-      String key,
-      SpecificRecord value,
-      String fault,
-      int bytes) {
-    this(topic, partition, offset, timestamp, key, value, fault, bytes, null);
-  }
-
   /** Decodes a record of the log as far as that is possible. */
   public static LogRecord of(Entry entry, LogSerdes serdes) {
     SpecificRecord value = null;
