@@ -63,6 +63,7 @@ final class JoinCommand implements Callable<Integer> {
       service.remove();
       out.printf(
           "The service is removed. Your key and your answers stay in %s.%n", home.directory());
+out.println("If the others continue without you, sums can show what you added on average.");
       return 0;
     }
     Membership usual = home.member(invitation, Optional.ofNullable(proxy));

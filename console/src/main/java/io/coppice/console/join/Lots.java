@@ -98,7 +98,7 @@ this.file = file;
     } catch (DataFormatException | IndexOutOfBoundsException e) {
       throw new DataFormatException(
           e,
-          "These data cannot be compared with those of earlier runs (%s); delete %s if at least %d people have changed.",
+          "These data cannot be compared with those of earlier runs (%s); correct them, or delete %s if at least %d people have changed.",
           e.getMessage(),
           home.file(file),
           LOT);

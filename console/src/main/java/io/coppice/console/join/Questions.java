@@ -20,6 +20,7 @@ import java.io.PrintWriter;
 import java.nio.charset.Charset;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.Formatter;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -174,7 +175,7 @@ private void ask(Set<Partner> partners) {
                 : "\nDid you hear the same words, and do you agree to train with this set?");
     if (answer.isEmpty()) {
       out.printf(
-          "%nThe question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
+          "The question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
     } else if (answer.get()) {
       agree(partners, former);
       out.println("Agreed.");
@@ -212,24 +213,23 @@ throw UserError.failed("The relay shows another key in your name: warn the other
 }
 Set<Partner> former = trained(partners);
     former.removeAll(partners);
-    out.println("\nCall the other partners. Each one reads out the words next to its own name:\n");
-    showWords(partners, partner -> isOwn(Set.of(partner)));
-    if (!former.isEmpty()) {
-      out.println("\nThese have left. A partner who knew them reads out their words:\n");
-      showWords(former, sets::knows);
-    }
+    out.printf("%nCall the other partners. Each one reads out the words next to its own name:%n%n%s", words(partners, partner -> isOwn(Set.of(partner))));
+if (!former.isEmpty()) {
+out.printf("%nThese have left. A partner who knew them reads out their words:%n%n%s", words(former, sets::knows));
+}
     return former;
   }
 
-  private void showWords(Set<Partner> partners, Predicate<Partner> isReadHere) {
+  private static String words(Set<Partner> partners, Predicate<Partner> isReadHere) {
+Formatter lines = new Formatter();
     int width = partners.stream().mapToInt(partner -> partner.getName().length()).max().orElse(1);
     for (Partner one : new TreeSet<>(partners)) {
-      out.printf(
-          "  %-" + width + "s  %s%s%n",
+      lines.format("  %-" + width + "s  %s%s%n",
           one.getName(),
           KeyWords.of(one.getName(), one.getPublicKey()),
           isReadHere.test(one) ? "   <- you read these" : "");
     }
+return lines.toString();
   }
 
   private void askConsent(Set<Partner> partners) {
@@ -273,8 +273,7 @@ Set<Partner> former = trained(partners);
 
   /** Empty if there is nobody to ask. */
   private Optional<Boolean> answer(String question) {
-    out.printf("%s [y/N] ", question);
-    out.flush();
+    out.println(question + " [y/N]"); // news may follow before the answer
     try {
       while (System.console() != null && System.console().isTerminal() && in.ready()) {
         in.readLine(); // typed days ago, so it is no answer
