@@ -105,7 +105,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     List<Column> missing =
         table.columns().stream()
             .filter(column -> test.find(column.name()).isEmpty())
-            .filter(column -> !TableReview.namesRows(column))
+            .filter(ClassColumn::mayBeLabel)
             .toList();
     return missing.size() == 1 && table.options().label().isEmpty()
         ? Optional.of(
@@ -115,6 +115,12 @@ record ClassColumn(Optional<Column> column, String remark) {
                     "'%s' is the label, because %s lacks it.",
                     missing.getFirst().name(), test.file().getFileName())))
         : Optional.empty();
+  }
+
+  /** Many classes look like the names of things. */
+  private static boolean mayBeLabel(Column column) {
+    boolean repeatsWords = !column.isNumber() && column.different() < column.filled();
+    return column.role() == Role.VALUES || (column.role() == Role.THINGS && repeatsWords);
   }
 
   /** Why a table cannot be learned. */
@@ -136,7 +142,7 @@ record ClassColumn(Optional<Column> column, String remark) {
   }
 
   private static boolean isPossible(Column column) {
-    int values = column.dictionary().size() - 1;
+    int values = column.different();
     return values >= 2 && values <= MOST_CLASSES && values * 2 <= column.size();
   }
 
@@ -194,9 +200,9 @@ record ClassColumn(Optional<Column> column, String remark) {
 
   /** Whether there are too many values for classes. */
   private static boolean isMeasured(Column column) {
-    int values = column.dictionary().size() - 1;
+    int values = column.different();
     return !column.hasWords()
-        || (values > MOST_CLASSES && LEAST_ROWS * (long) values > column.size() - column.gaps());
+        || (values > MOST_CLASSES && LEAST_ROWS * (long) values > column.filled());
   }
 
   private static String range(float value, List<Double> limits) {

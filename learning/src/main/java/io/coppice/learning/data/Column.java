@@ -1,10 +1,15 @@
 package io.coppice.learning.data;
 
+import io.coppice.learning.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The cells of a column, as numbers and as words: only the run's definition says which of the two
@@ -15,11 +20,17 @@ final class Column {
   /** The word of an empty cell. */
   static final int EMPTY = 0;
 
-  /** With more words, a column can only be numbers. Names and ids need no memory for theirs. */
+  /** With more words, a column can only be numbers. Free texts need no memory for theirs. */
   private static final int MOST_WORDS = Character.MAX_VALUE;
 
   /** With more different numbers, a column is no category. */
   private static final int MOST_NUMBERS = 10_000;
+
+  /** A value that stands for gaps is this far off, compared to the range of all others. */
+  private static final int FAR = 3;
+
+  private static final int LEAST_CODES = 3;
+  private static final int LEAST_DIFFERENT = 10;
 
   private final String name;
   private final boolean keepsWords;
@@ -31,9 +42,15 @@ final class Column {
   private int size;
   private int gaps;
   private boolean hasCodes;
+  private final DoubleSummaryStatistics range = new DoubleSummaryStatistics();
+  private boolean areWhole = true;
+  private boolean ascends = true;
+
+  /** Null until somebody asks, because it depends on all cells. */
+  private Role role;
 
   /**
-   * @param keepsWords whether to know any number of words, because they may name files
+   * @param keepsWords whether to know any number of words, because they may name files or people
    */
   Column(String name, boolean keepsWords) {
     this.name = name;
@@ -68,6 +85,11 @@ final class Column {
       if (hasWords()) {
         words[size] = id;
       }
+    }
+    if (!Float.isNaN(number)) {
+      ascends &= number > range.getMax();
+      areWhole &= number == Math.rint(number);
+      range.accept(number);
     }
     gaps += text.isEmpty() ? 1 : 0;
     hasCodes |= isCode(text);
@@ -138,13 +160,87 @@ final class Column {
     return dictionary.get(word(row));
   }
 
+  /** Equal for equal cells, however a file writes their number. */
+  long hash(int row) {
+    boolean isWord = Float.isNaN(numbers[row]) && hasWords();
+    return isWord ? SplitMix64.seed(text(row)) : Float.floatToIntBits(numbers[row] + 0f);
+  }
+
   /** All words; the first is that of empty cells. */
   List<String> dictionary() {
     return dictionary;
   }
 
-  /** Whether a cell is a whole number with a zero in front. */
-  boolean hasCodes() {
-    return hasCodes;
+  /** Cells with a value. */
+  int filled() {
+    return size - gaps;
+  }
+
+  /** Number of different values. If there are too many to know, all count as different. */
+  int different() {
+    return hasWords() ? dictionary.size() - 1 : filled();
+  }
+
+  /** Count, minimum and maximum of the numbers. */
+  DoubleSummaryStatistics range() {
+    return range;
+  }
+
+  /** Whether no number has a fraction. */
+  boolean areWhole() {
+    return areWhole;
+  }
+
+  /** Whether the numbers are those of all rows in any order, or of some rows in their order. */
+  boolean countsRows() {
+    return ascends || (different() == filled() && range.getMax() - range.getMin() + 1 == filled());
+  }
+
+  /** Whether nearly all cells are numbers, and none is a name such as a postal code. */
+  boolean isNumber() {
+    return range.getCount() > 0
+        && range.getCount() >= CellMarks.NUMBERS * (filled() - count(Gaps::isNoNumber))
+        && !hasCodes;
+  }
+
+  /** How often each word occurs, without gaps. Empty if there are too many words. */
+  Map<String, Integer> counts() {
+    int[] counts = new int[dictionary.size()];
+    Arrays.stream(words).limit(size).forEach(word -> counts[word]++);
+    return IntStream.range(1, counts.length)
+        .boxed()
+        .collect(Collectors.toMap(dictionary::get, word -> counts[word]));
+  }
+
+  /** How many cells have a word of some kind. */
+  int count(Predicate<String> kind) {
+    Map<String, Integer> counts = counts();
+    return counts.keySet().stream().filter(kind).mapToInt(counts::get).sum();
+  }
+
+  /**
+   * How often a value occurs that may stand for gaps, such as -9999; 0 if it is near the others.
+   */
+  long countIfFar(double value) {
+    DoubleSummaryStatistics others =
+        IntStream.range(0, size)
+            .mapToDouble(this::number)
+            .filter(x -> x < value || x > value)
+            .summaryStatistics();
+    long count = range.getCount() - others.getCount();
+    double distance = Math.max(others.getMin() - value, value - others.getMax());
+    boolean hasNines = String.valueOf((long) Math.abs(value)).matches("9{2,}");
+    boolean isFar = distance > (hasNines ? 1 : FAR) * (others.getMax() - others.getMin());
+    return isFar && count >= LEAST_CODES && different() >= LEAST_DIFFERENT ? count : 0;
+  }
+
+  Role role() {
+    role = role == null ? Role.of(this) : role;
+    return role;
+  }
+
+  /** Overrides the guess. */
+  void setRole(Role given) {
+    role = given;
   }
 }

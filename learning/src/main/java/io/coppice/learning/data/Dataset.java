@@ -29,6 +29,7 @@ public final class Dataset {
   private final Shape shape;
   private final Pixels pixels;
   private final Labels labels;
+  private final People people;
 
   /** Indices of this view's images. Null for all images. */
   private final int[] view;
@@ -68,10 +69,16 @@ public final class Dataset {
   }
 
   Dataset(Shape shape, Pixels pixels, Labels labels) {
-    this(shape, pixels, labels, null, List.of());
+    this(shape, pixels, labels, People.of(pixels, labels.ids().length, shape.imageSize()));
   }
 
-  private Dataset(Shape shape, Pixels pixels, Labels labels, int[] view, List<String> notes) {
+  Dataset(Shape shape, Pixels pixels, Labels labels, People people) {
+    this(shape, pixels, labels, people, null, List.of());
+  }
+
+  private Dataset(
+      Shape shape, Pixels pixels, Labels labels, People people, int[] view, List<String> notes) {
+    this.people = people;
     this.shape = shape;
     this.pixels = pixels;
     this.labels = labels;
@@ -193,6 +200,20 @@ public final class Dataset {
     return pixels.name(at(index));
   }
 
+  /**
+   * A hash that is equal for the samples of one person or thing. It comes from the column that
+   * names them, else from the sample's content. Names are easy to guess from it, so it must stay on
+   * this machine.
+   */
+  public long person(int sample) {
+    return people.person(at(sample));
+  }
+
+  /** Number of different {@linkplain #person people}. */
+  public int people() {
+    return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
+  }
+
   /** Whether it is known what a network should answer. */
   public boolean isKnown(int index) {
     return labels.isKnown(at(index));
@@ -251,7 +272,7 @@ public final class Dataset {
   Dataset noting(List<String> more) {
     List<String> all = new ArrayList<>(notes);
     all.addAll(more);
-    return new Dataset(shape, pixels, labels, view, all);
+    return new Dataset(shape, pixels, labels, people, view, all);
   }
 
   /** The names of the columns; empty if they have none. */
@@ -274,7 +295,7 @@ public final class Dataset {
     Pixels others = pixels.without(column);
     int channels = features().isEmpty() ? channels() : others.features().size();
     return new Dataset(
-        new Shape(channels, height(), width(), classes()), others, labels, view, notes);
+        new Shape(channels, height(), width(), classes()), others, labels, people, view, notes);
   }
 
   /**
@@ -283,7 +304,7 @@ public final class Dataset {
    * @throws DataFormatException if there is no such column
    */
   int cell(int index, String column) {
-    return pixels.cell(at(index), column);
+    return people.cell(at(index), column);
   }
 
   /**
@@ -296,7 +317,7 @@ public final class Dataset {
     for (int i = 0; i < indices.length; i++) {
       chosen[i] = at(indices[i]);
     }
-    return new Dataset(shape, pixels, labels, chosen, notes);
+    return new Dataset(shape, pixels, labels, people, chosen, notes);
   }
 
   /**
@@ -305,7 +326,8 @@ public final class Dataset {
    * @param problem why the classes are unknown
    */
   Dataset withoutClasses(String problem) {
-    return new Dataset(shape, pixels, Labels.unknown(labels.ids().length, problem), view, notes);
+    return new Dataset(
+        shape, pixels, Labels.unknown(labels.ids().length, problem), people, view, notes);
   }
 
   /** Whether any sample has a class. */
@@ -320,7 +342,7 @@ public final class Dataset {
    */
   public Dataset predicting(Target target) {
     Shape single = new Shape(channels(), height(), width(), 1);
-    return new Dataset(single, pixels, labels.scaledBy(target), view, notes);
+    return new Dataset(single, pixels, labels.scaledBy(target), people, view, notes);
   }
 
   /**
@@ -329,7 +351,7 @@ public final class Dataset {
    * @param weights by class number
    */
   public Dataset weighted(List<Double> weights) {
-    return new Dataset(shape, pixels, labels.weighted(weights), view, notes);
+    return new Dataset(shape, pixels, labels.weighted(weights), people, view, notes);
   }
 
   /**
@@ -344,7 +366,7 @@ public final class Dataset {
     Shape wanted = new Shape(input.channels(), input.height(), input.width(), shape.classes());
     return pixels
         .shaped(shape, wanted, fit)
-        .map(suited -> new Dataset(wanted, suited, labels, view, notes))
+        .map(suited -> new Dataset(wanted, suited, labels, people, view, notes))
         .orElse(this);
   }
 
@@ -376,7 +398,8 @@ public final class Dataset {
    */
   public Dataset fitToPredict(DataSpec spec, io.coppice.learning.nn.Shape input) {
     Dataset all = shaped(input, spec.pictureFit()).labelledAs(spec);
-    return new Dataset(all.shape, all.pixels, all.labels.orNone(), view, notes).prepare(spec);
+    return new Dataset(all.shape, all.pixels, all.labels.orNone(), all.people, view, notes)
+        .prepare(spec);
   }
 
   /**
@@ -406,7 +429,7 @@ public final class Dataset {
   }
 
   private Dataset relabelled(Dataset other) {
-    return new Dataset(other.shape, other.pixels, other.labels, view, notes);
+    return new Dataset(other.shape, other.pixels, other.labels, other.people, view, notes);
   }
 
   /** A competition's test data lack the column with the classes, which tells the column. */
@@ -436,12 +459,12 @@ public final class Dataset {
     }
     if (spec.target().isPresent()) {
       Shape single = new Shape(channels, shape.height(), shape.width(), 1);
-      return new Dataset(single, prepared, labels, view, notes)
+      return new Dataset(single, prepared, labels, people, view, notes)
           .noting(pixels.doubts(spec))
           .predicting(spec.target().get());
     }
     Shape fitted = new Shape(channels, shape.height(), shape.width(), spec.classes().size());
-    return new Dataset(fitted, prepared, labels.numberedAs(spec.classes()), view, notes)
+    return new Dataset(fitted, prepared, labels.numberedAs(spec.classes()), people, view, notes)
         .noting(pixels.doubts(spec));
   }
 
@@ -537,15 +560,6 @@ public final class Dataset {
   /** Where a sample is among all that were read. Subsets and fitted data keep it. */
   public int position(int index) {
     return at(index);
-  }
-
-  // PROVISIONAL, until branch data has person() and people(). Keep content(), with its hashes.
-  public long person(int sample) {
-    return content(sample, features());
-  }
-
-  public int people() {
-    return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
   }
 
   /**

@@ -100,6 +100,11 @@ record Labels(
     return isLabelled(sample) ? wanted[ids[sample]] : NONE;
   }
 
+  /** Outputs of a network for these labels alone. */
+  int outputs() {
+    return target.isPresent() ? 1 : Math.max(1, classes.size());
+  }
+
   /** The number of a sample's class. */
   int number(int sample) {
     return (int) wanted(sample);

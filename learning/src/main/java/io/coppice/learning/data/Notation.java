@@ -1,5 +1,6 @@
 package io.coppice.learning.data;
 
+import java.math.BigDecimal;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -38,6 +39,11 @@ enum Notation {
                 + decimal
                 + "](\\d*))?([eE][-+]?\\d{1,3})?"
                 + UNIT);
+  }
+
+  /** A finite number without an exponent or zeros at its end. */
+  static String plain(Number number) {
+    return new BigDecimal(number.toString()).stripTrailingZeros().toPlainString();
   }
 
   /** The number in a cell; NaN if it is none. */

@@ -49,7 +49,7 @@ final class ParquetReader {
   /**
    * A column of the file, which may become several of the table.
    *
-   * @param position in the file; -1 for a column that is ignored
+   * @param position in the file; -1 for a list or group that is ignored
    * @param names of its columns in the table
    * @param classes that its numbers mean; empty for most
    */
@@ -120,7 +120,8 @@ final class ParquetReader {
       List<Source> sources = new ArrayList<>();
       for (int i = 0; i < nodes.size(); i++) {
         String name = nodes.get(i).name();
-        boolean isIgnored = options.ignore().contains(name);
+        boolean isIgnored =
+            options.ignore().contains(name) && !(nodes.get(i) instanceof PrimitiveNode);
         if (!picture.equals(Optional.of(name))) {
           Object sample = isIgnored ? null : samples.get(name);
           sources.add(source(nodes.get(i), isIgnored ? -1 : i, sample, reader, table));

@@ -174,7 +174,8 @@ final class PictureFolders {
   DataSource source() {
     if (parts.isEmpty() && inmost.classes().isEmpty()) {
       List<Pictures.Sample> all = inmost.allPictures().map(path -> sample(path, "")).toList();
-      return DataSource.unlabelled(layout(inmost), () -> Pictures.read(all));
+      return DataSource.unlabelled(
+          layout(inmost), () -> Pictures.read(all, Optional.empty(), Optional.empty()));
     }
     List<Folder> train = parts.stream().filter(part -> part.isNamed(DataSource.TRAIN)).toList();
     List<Path> named = DataSource.forTests(parts.stream().map(Folder::path).toList());
@@ -198,11 +199,11 @@ final class PictureFolders {
         folder.allPictures().map(path -> sample(path, folder.name())).forEach(samples::add);
       }
     }
-    return Pictures.read(samples);
+    return Pictures.read(samples, Optional.empty(), Optional.empty());
   }
 
   private Pictures.Sample sample(Path path, String className) {
-    return new Pictures.Sample(file(path, relative(path)), className, path.getParent() + ": ");
+    return new Pictures.Sample(file(path, relative(path)), className, path.getParent() + ": ", 0);
   }
 
   /** All pictures, in whatever folder they are. */

@@ -61,18 +61,16 @@ final class PictureTable {
   static Dataset read(Table table) {
     int[] rows =
         Arrays.stream(table.allRows()).filter(r -> table.pictures().get(r) != null).toArray();
-    Labels labels = ClassColumn.of(table, Optional.empty()).labels(table, rows, Optional.of(false));
+    ClassColumn label = ClassColumn.of(table, Optional.empty());
+    Labels labels = label.labels(table, rows, Optional.of(false));
     List<Pictures.Sample> samples = new ArrayList<>();
     for (int i = 0; i < rows.length; i++) {
       int row = rows[i];
       samples.add(
-          new Pictures.Sample(
-              table.pictures().get(row),
-              labels.name(i),
-              table.place(row),
-              column -> table.column(column).word(row)));
+          new Pictures.Sample(table.pictures().get(row), labels.name(i), table.place(row), row));
     }
-    Dataset pictures = Pictures.read(samples).noting(table.notes().list());
+    Dataset pictures =
+        Pictures.read(samples, Optional.of(table), label.column()).noting(table.notes().list());
     return labels.problem().isEmpty() ? pictures : pictures.withoutClasses(labels.problem());
   }
 }

@@ -4,6 +4,7 @@ import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.PictureFile.Size;
 import io.coppice.learning.data.PictureFile.UnusableException;
+import io.coppice.learning.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -12,9 +13,9 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.IntFunction;
-import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import java.util.zip.CRC32;
 
 /** Decoded pictures, all in one format. Keeps the files, because a run may want another format. */
 final class Pictures implements Pixels {
@@ -27,15 +28,9 @@ final class Pictures implements Pixels {
    *
    * @param className empty if nobody knows it
    * @param place start of a message about the sample
-   * @param cells what its table says about it, by column
+   * @param row in its table, if there is one
    */
-  record Sample(PictureFile file, String className, String place, ToIntFunction<String> cells) {
-
-    /** A picture without a table. */
-    Sample(PictureFile file, String className, String place) {
-      this(file, className, place, Pixels::noTable);
-    }
-  }
+  record Sample(PictureFile file, String className, String place, int row) {}
 
   /**
    * What a network takes.
@@ -52,16 +47,20 @@ final class Pictures implements Pixels {
   /**
    * @param picture empty if the file has none
    * @param problem why there is no picture
+   * @param hash of the picture in its own size, which does not depend on other pictures
    */
-  private record Result(Sample sample, Optional<Picture> picture, String problem) {
+  private record Result(Sample sample, Optional<Picture> picture, String problem, long hash) {
 
     static Result of(Sample sample, Size size) {
       try {
         Picture picture = sample.file.decode();
-        return new Result(
-            sample, Optional.of(PictureFit.CROP.apply(picture, size.height(), size.width())), "");
+        CRC32 sum = new CRC32();
+        sum.update(picture.pixels());
+        long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(picture.pixels()));
+        Picture fitted = PictureFit.CROP.apply(picture, size.height(), size.width());
+        return new Result(sample, Optional.of(fitted), "", hash);
       } catch (UnusableException e) {
-        return new Result(sample, Optional.empty(), e.getMessage());
+        return new Result(sample, Optional.empty(), e.getMessage(), 0);
       }
     }
   }
@@ -100,15 +99,16 @@ final class Pictures implements Pixels {
    */
   static Dataset ofArray(Dataset.Shape shape, byte[] bytes, Labels labels) {
     Format format = new Format(shape.channels(), shape.height(), shape.width(), PictureFit.CROP);
-    return new Pictures(List.of(), format, bytes, "", null).dataset(labels);
+    return new Dataset(shape, new Pictures(List.of(), format, bytes, "", null), labels);
   }
 
   /**
    * Decodes pictures in parallel, in their usual size. Leaves out broken ones.
    *
+   * @param table that has their rows, with their classes in the column {@code label}
    * @throws DataFormatException if none is left
    */
-  static Dataset read(List<Sample> samples) {
+  static Dataset read(List<Sample> samples, Optional<Table> table, Optional<Column> label) {
     List<Size> sizes = samples.parallelStream().flatMap(Pictures::size).toList();
     Size size = usual(sizes);
     checkSize(samples.size(), 3 * size.height() * size.width());
@@ -122,8 +122,13 @@ final class Pictures implements Pixels {
     Format format = new Format(channels, size.height(), size.width(), PictureFit.CROP);
     byte[] bytes = bytes(good.size(), format, i -> good.get(i).picture.get());
     String advice = sizes.stream().allMatch(size::equals) ? "" : resized(size);
-    return new Pictures(good.stream().map(Result::sample).toList(), format, bytes, advice, null)
-        .dataset(labels.build())
+    List<Sample> kept = good.stream().map(Result::sample).toList();
+    long[] hashes = good.stream().mapToLong(Result::hash).toArray();
+    int[] rows = kept.stream().mapToInt(Sample::row).toArray();
+    People people = new People(rows, i -> hashes[i], table, label);
+    Labels found = labels.build();
+    Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
+    return new Dataset(shape, new Pictures(kept, format, bytes, advice, null), found, people)
         .noting(notes);
   }
 
@@ -204,14 +209,6 @@ final class Pictures implements Pixels {
             notes));
   }
 
-  private Dataset dataset(Labels labels) {
-    return new Dataset(
-        new Dataset.Shape(
-            format.channels, format.height, format.width, Math.max(1, labels.classes().size())),
-        this,
-        labels);
-  }
-
   /**
    * Decodes the pictures again if a run wants another format.
    *
@@ -253,11 +250,6 @@ final class Pictures implements Pixels {
     } catch (UnusableException e) {
       throw new DataFormatException(e, "%s It was a picture before.", e.getMessage());
     }
-  }
-
-  @Override
-  public int cell(int image, String column) {
-    return samples.isEmpty() ? Pixels.noTable(column) : samples.get(image).cells.applyAsInt(column);
   }
 
   @Override

@@ -63,20 +63,6 @@ interface Pixels {
   }
 
   /**
-   * What a sample has in a column, as a number.
-   *
-   * @throws DataFormatException if there is no such column
-   */
-  default int cell(int sample, String column) {
-    return noTable(column);
-  }
-
-  /** Refuses to look into a table where there is none. */
-  static int noTable(String column) {
-    throw new DataFormatException("There is no column " + column + ": these data are no table.");
-  }
-
-  /**
    * What a table suggests for a run; empty if this is none.
    *
    * @param samples that count for means and shares

@@ -25,7 +25,7 @@ final class RunDoubts {
       Column column = table.column(feature.name());
       switch (feature) {
         case Feature.Number number -> compare(number, column.numbers(table.allRows()), doubts);
-        case Feature.Category category -> compare(category, ColumnFacts.of(column), doubts);
+        case Feature.Category category -> compare(category, column, doubts);
       }
     }
     return doubts.list();
@@ -48,16 +48,13 @@ final class RunDoubts {
     }
   }
 
-  private static void compare(Feature.Category run, ColumnFacts facts, Notes doubts) {
-    int unknown = facts.count(word -> !run.values().contains(word));
-    if (unknown > MANY_UNKNOWN * facts.rows()) {
+  /** Others may read an agent's log, so this shows none of its words. */
+  private static void compare(Feature.Category run, Column column, Notes doubts) {
+    int unknown = column.count(word -> !run.values().contains(word));
+    if (unknown > MANY_UNKNOWN * column.size()) {
       doubts.add(
-          "%s: the run does not know %,d of %,d values, such as '%s'. It knows %s.",
-          run.name(),
-          unknown,
-          facts.rows(),
-          facts.words(1).stream().filter(w -> !run.values().contains(w)).findFirst().orElseThrow(),
-          DataSpec.listed(run.values()));
+          "%s: the run does not know %,d of %,d values. It knows %s.",
+          run.name(), unknown, column.size(), DataSpec.listed(run.values()));
     }
   }
 

@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Rows from files with the same columns. All cells are kept: the run says which ones it needs. Each
@@ -35,7 +37,9 @@ final class Table {
   private final Map<String, Column> columns = new LinkedHashMap<>();
   private final List<Part> parts = new ArrayList<>();
   private final Notes notes = new Notes();
-  private final Set<String> seen = new HashSet<>();
+
+  /** Also those that are ignored or have no name: they may still name people. */
+  private final Map<String, Column> all = new LinkedHashMap<>();
 
   /** The number of each row in its file. */
   private long[] lines = new long[1024];
@@ -112,6 +116,21 @@ final class Table {
                     "%s has no column %s; it has %s.", file(), name, listed(columns())));
   }
 
+  /** The word that a column has in the sample that ends with this row. */
+  int cell(int last, String name) {
+    Column column = column(name);
+    if (!column.hasWords()) {
+      throw new DataFormatException("%s: %s has too many different values.", file(), name);
+    }
+    int start = last + 1 - options.window();
+    if (IntStream.range(start, last).anyMatch(row -> column.word(row) != column.word(last))) {
+      throw new DataFormatException(
+          "%sThe next %d rows are one sample, but differ in %s. Write a file for each value.",
+          place(start), options.window(), name);
+    }
+    return column.word(last);
+  }
+
   /** Names of columns for a message. */
   static String listed(List<Column> columns) {
     return DataSpec.listed(columns.stream().map(Column::name).toList());
@@ -156,9 +175,13 @@ final class Table {
             .toList();
     List<String> names =
         known.stream().filter(name -> !name.isEmpty() && !options.ignore().contains(name)).toList();
-    seen.addAll(header);
+    List<Column> targets = new ArrayList<>();
+    for (String name : known) {
+      String title = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
+      targets.add(all.computeIfAbsent(title, this::newColumn));
+    }
     if (parts.isEmpty()) {
-      names.forEach(name -> columns.put(name, new Column(name, options.mayNamePictures())));
+      names.forEach(name -> columns.put(name, all.get(name)));
     }
     Path first = parts.isEmpty() ? file : file();
     Set<String> found = new HashSet<>(names);
@@ -174,7 +197,23 @@ final class Table {
           "%s: Left out: %s without a name.",
           file, nameless == 1 ? "a column" : nameless + " columns");
     }
-    return new Rows(file, place, known.stream().map(columns::get).toList());
+    return new Rows(file, place, targets);
+  }
+
+  private Column newColumn(String name) {
+    boolean isChosen = options.together().equals(Optional.of(name));
+    Column column = new Column(name, options.mayNamePictures() || isChosen || Role.mayName(name));
+    if (isChosen || options.keep().contains(name)) {
+      column.setRole(isChosen ? Role.TOGETHER : Role.VALUES);
+    }
+    return column;
+  }
+
+  /** The columns that name people or things, best first. Ignored ones count, too. */
+  Stream<Column> names() {
+    return all.values().stream()
+        .filter(column -> column.size() == rows && column.hasWords() && column.role().isName())
+        .sorted(Comparator.comparing(Column::role).thenComparing(Column::different));
   }
 
   private static void checkHas(Path file, Set<String> names, String name, Path other) {
@@ -190,13 +229,13 @@ final class Table {
     private final Path file;
     private final String place;
 
-    /** By position in the file; null for cells that nobody needs. */
+    /** By position in the file. */
     private final List<Column> targets;
 
     private Rows(Path file, String place, List<Column> targets) {
       this.file = file;
       this.place = place;
-      this.targets = new ArrayList<>(targets);
+      this.targets = targets;
     }
 
     /** Adds a cell that has a type. */
@@ -227,10 +266,8 @@ final class Table {
      */
     void cell(int position, String text, float number) {
       Column target = targets.get(position);
-      if (target != null) {
-        boolean isGap = options.gaps().contain(text, number);
-        target.add(isGap ? "" : text, isGap || Float.isInfinite(number) ? Float.NaN : number);
-      }
+      boolean isGap = options.gaps().contain(text, number);
+      target.add(isGap ? "" : text, isGap || Float.isInfinite(number) ? Float.NaN : number);
     }
 
     /** Adds the row's picture. */
@@ -265,6 +302,7 @@ final class Table {
   /** Takes a column that is no feature out of the table. */
   void remove(Column column) {
     columns.remove(column.name());
+    all.remove(column.name());
   }
 
   /**
@@ -273,13 +311,9 @@ final class Table {
    * @throws DataFormatException if there are none
    */
   Dataset build() {
-    for (String name : options.ignore()) {
-      if (!seen.contains(name)) {
-        throw new DataFormatException(
-            "%s: 'ignore' names a column %s, which %s lacks.",
-            file().resolveSibling(TableOptions.FILE), name, file());
-      }
-    }
+    checkNamed("ignore", options.ignore());
+    checkNamed("together", options.together().stream().toList());
+    checkNamed("keep", options.keep());
     if (!pictures.isEmpty()) {
       return PictureTable.read(this);
     }
@@ -299,5 +333,15 @@ final class Table {
           file(), rows, columns.size(), options.window());
     }
     return TableSamples.of(this, samples);
+  }
+
+  private void checkNamed(String option, List<String> names) {
+    for (String name : names) {
+      if (!all.containsKey(name)) {
+        throw new DataFormatException(
+            "%s: '%s' names a column %s, which %s lacks.",
+            file().resolveSibling(TableOptions.FILE), option, name, file());
+      }
+    }
   }
 }

@@ -24,6 +24,8 @@ import org.yaml.snakeyaml.error.YAMLException;
  *
  * @param label name of the column with the classes
  * @param ignore columns to leave out
+ * @param together a column that names people or things
+ * @param keep columns that are features, although they look like names, dates or row numbers
  * @param window rows of a time series that make one sample; 1 if every row is one
  * @param stride rows from one window to the next
  * @param gaps cells that mean a missing value
@@ -37,6 +39,8 @@ import org.yaml.snakeyaml.error.YAMLException;
 record TableOptions(
     Optional<String> label,
     List<String> ignore,
+    Optional<String> together,
+    List<String> keep,
     int window,
     int stride,
     Gaps gaps,
@@ -55,6 +59,8 @@ record TableOptions(
   private record Entries(
       String label,
       List<String> ignore,
+      String together,
+      List<String> keep,
       Integer window,
       Integer stride,
       List<String> gaps,
@@ -85,6 +91,8 @@ record TableOptions(
     return new TableOptions(
         label.or(() -> Optional.ofNullable(entries.label)),
         all(entries.ignore),
+        Optional.ofNullable(entries.together),
+        all(entries.keep),
         window,
         stride,
         Gaps.with(all(entries.gaps)),
@@ -146,8 +154,8 @@ record TableOptions(
     String key = wrong.getPath().getFirst().getFieldName();
     return wrong instanceof UnrecognizedPropertyException
         ? format(
-            "There is no option %s. Choose from label, ignore, window, stride, gaps, ranges, encoding,"
-                + " separator, decimal, header.",
+            "There is no option %s. Choose from label, ignore, together, keep, window, stride,"
+                + " gaps, ranges, encoding, separator, decimal, header.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
   }

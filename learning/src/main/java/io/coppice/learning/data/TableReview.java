@@ -2,7 +2,6 @@ package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.format;
 
-import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -12,8 +11,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 
 /**
  * Suggests what a run should do with each column of a table, and tells people what they should
@@ -26,43 +23,13 @@ final class TableReview {
 
   private static final int MOST_VALUES = 100;
 
-  /** With fewer rows, columns may count them by chance. */
-  private static final int LEAST_COUNTED = 20;
-
   /** With more values, it is no wonder that each belongs to one class. */
   private static final int MOST_TELLING = 20;
-
-  /** Words that are compared with the forms of dates. */
-  private static final int SAMPLE = 1000;
 
   /** A class is rare below this part of its share among equal classes. */
   private static final double RARE = 0.2;
 
   private static final int MOST_NOTES = 5;
-
-  /** Names of columns that are never measurements. */
-  private static final Pattern ID =
-      Pattern.compile("(?i)(.*[ _.-])?(ids?|uuid|guid|rowid|unnamed: 0)|.*[a-z]I[dD]");
-
-  /** Names of columns that are no measurements if they differ in every row. */
-  private static final Pattern NUMBER =
-      Pattern.compile("(?i)(.*[ _.-])?(nr|no|num|number|index|idx|key|row|code)\\.?");
-
-  private static final Pattern DATE =
-      Pattern.compile(
-          "(\\d{4}[-/.]\\d{1,2}([-/.]\\d{1,2})?|\\d{1,2}[-/.]\\d{1,2}[-/.]\\d{2,4}"
-              + "|\\d{1,2}[- ]\\p{L}{3,9}\\.?[- ]\\d{2,4}|\\p{L}{3,9}\\.? \\d{1,2},? \\d{4})"
-              + "([T ,].*)?|\\d{1,2}:\\d{2}(:\\d{2}.*)?( ?[aApP][mM])?");
-
-  /** A date that looks like a number, such as 20240131. */
-  private static final Pattern COMPACT_DATE =
-      Pattern.compile("(19|20)\\d\\d(0[1-9]|1[0-2])(0[1-9]|[12]\\d|3[01])");
-
-  /** Seconds from 1970 to 2001. Times since then are below twice as many. */
-  private static final double SECONDS = 1e9;
-
-  /** No measurement has so many digits, but phones, accounts and times do. */
-  private static final double LONG = 1e12;
 
   private final TableSamples samples;
   private final Labels labels;
@@ -84,12 +51,12 @@ final class TableReview {
 
   Proposal propose() {
     List<String> classes = labels.target().isPresent() ? List.of() : labels.names();
-    int[] all = rows(IntStream.range(0, labels.ids().length).filter(labels::isLabelled).toArray());
+
     int[] counted = rows(chosen);
     for (String name : samples.features()) {
       Column column = samples.table().find(name).orElseThrow();
-      ColumnFacts facts = new ColumnFacts(column, all);
-      unusable(facts).ifPresentOrElse(reason -> ignore(column, reason), () -> use(facts, counted));
+      unusable(column)
+          .ifPresentOrElse(reason -> ignore(column, reason), () -> use(column, counted));
     }
     if (features.isEmpty()) {
       throw new DataFormatException(
@@ -117,9 +84,7 @@ final class TableReview {
 
   /** The rows of samples, each once. */
   private int[] rows(int[] of) {
-    if (samples.length() == 1) {
-      return Arrays.stream(of).map(sample -> samples.starts()[sample]).toArray();
-    }
+
     BitSet rows = new BitSet();
     for (int sample : of) {
       rows.set(samples.starts()[sample], samples.starts()[sample] + samples.length());
@@ -128,75 +93,41 @@ final class TableReview {
   }
 
   /** Why a column does not help to tell classes apart; empty if it may. */
-  private static Optional<String> unusable(ColumnFacts facts) {
-    if (facts.filled() == 0) {
-      return Optional.of("empty");
+  private Optional<String> unusable(Column column) {
+    int different = column.different();
+    int filled = column.filled();
+    if (filled == 0 || (different == 1 && column.gaps() < LEAST_ROWS)) { // else a cross, or nothing
+      return Optional.of(filled == 0 ? "empty" : "one value only");
     }
-    if (facts.different() == 1 && facts.gaps() < LEAST_ROWS) { // else it is a cross, or nothing
-      return Optional.of("one value only");
+    if (column.role() != Role.VALUES) {
+      boolean isUnique = column.role().isName() && different == filled && column.hasWords();
+      return Optional.of(isUnique ? "differs in every row" : column.role().reason);
     }
-    if (facts.isNumber() && facts.different() > 1) {
-      return namesRows(facts);
-    }
-    if (!facts.column().hasWords()) {
-      return Optional.of("too many different words");
-    }
-    List<String> words = facts.words(1);
-    if (areDates(words, DATE)) {
-      return Optional.of("dates or times");
-    }
-    if (words.size() > LEAST_COUNTED
-        && words.stream().noneMatch(word -> Float.isNaN(Notation.COMMA.number(word)))) {
-      return Optional.of("texts such as " + words.getFirst() + ", not numbers");
-    }
-    if (facts.different() <= MOST_VALUES
-        && LEAST_ROWS * facts.different() <= facts.filled()
-        && !facts.words(LEAST_ROWS).isEmpty()) {
+    boolean areFew = different <= MOST_VALUES && LEAST_ROWS * different <= filled;
+    if (column.isNumber() && different > 1) {
       return Optional.empty();
     }
-    int numbers = facts.numbers();
+    if (different > MOST_TELLING
+        && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
+      return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
+    }
+    if (areFew && !frequent(column).isEmpty()) {
+      return Optional.empty();
+    }
+    long numbers = column.range().getCount();
     return Optional.of(
-        LEAST_ROWS * numbers > facts.filled()
-            ? format(
-                "%,d of %,d values are no numbers, such as %s",
-                facts.filled() - numbers, facts.filled(), facts.noNumber())
-            : format("%,d different words in %,d rows", facts.different(), facts.filled()));
+        LEAST_ROWS * numbers > filled
+            ? format("%,d of %,d values are no numbers", filled - numbers, filled)
+            : format("%,d different words in %,d rows", different, filled));
   }
 
-  /** Whether a column only tells the rows apart. */
-  static boolean namesRows(Column column) {
-    ColumnFacts facts = ColumnFacts.of(column);
-    return facts.isNumber()
-        ? namesRows(facts).isPresent()
-        : !column.hasWords() || facts.different() == facts.filled();
-  }
-
-  private static Optional<String> namesRows(ColumnFacts facts) {
-    if (!facts.areWhole() || facts.numbers() < LEAST_COUNTED) {
-      return Optional.empty();
-    }
-    if (areDates(facts.words(1), COMPACT_DATE)
-        || facts.areWithin(SECONDS, 2 * SECONDS)
-        || facts.areWithin(1000 * SECONDS, 2000 * SECONDS)) {
-      return Optional.of("dates or times");
-    }
-    if (facts.areWithin(LONG, Double.POSITIVE_INFINITY)) {
-      return Optional.of("numbers of 13 digits and more");
-    }
-    if (facts.countRows()) {
-      return Optional.of("counts the rows");
-    }
-    String name = facts.column().name();
-    boolean isId = ID.matcher(name).matches();
-    if (facts.different() == facts.numbers() && (isId || NUMBER.matcher(name).matches())) {
-      return Optional.of("differs in every row");
-    }
-    return isId ? Optional.of("names things") : Optional.empty();
-  }
-
-  private static boolean areDates(List<String> words, Pattern form) {
-    long dates = words.stream().limit(SAMPLE).filter(w -> form.matcher(w).matches()).count();
-    return dates > 0 && dates >= CellMarks.NUMBERS * Math.min(SAMPLE, words.size());
+  /** The words that may be in a definition, in their usual order. */
+  private List<String> frequent(Column column) {
+    Map<String, Integer> counts = column.counts();
+    return counts.keySet().stream()
+        .filter(word -> counts.get(word) >= LEAST_ROWS)
+        .sorted(Labels.BY_NUMBER_OR_NAME)
+        .toList();
   }
 
   private void ignore(Column column, String reason) {
@@ -204,33 +135,31 @@ final class TableReview {
     reasons.add(column.name() + " (" + reason + ")");
   }
 
-  private void use(ColumnFacts facts, int[] counted) {
-    Column column = facts.column();
-    boolean isNumber = facts.isNumber() && facts.different() > 1;
-    int numbers = facts.numbers();
+  private void use(Column column, int[] counted) {
+    boolean isNumber = column.isNumber() && column.different() > 1;
+    long numbers = column.range().getCount();
     features.add(
-        isNumber
-            ? number(column, counted)
-            : new Feature.Category(column.name(), facts.words(LEAST_ROWS)));
-    int missing = isNumber ? facts.rows() - numbers : facts.gaps();
+        isNumber ? number(column, counted) : new Feature.Category(column.name(), frequent(column)));
+    long missing = isNumber ? column.size() - numbers : column.gaps();
     if (missing > 0) {
       gaps.add(
           "%s: %,d of %,d values are missing%s. %s.",
           column.name(),
           missing,
-          facts.rows(),
-          isNumber && numbers < facts.filled() ? " or no numbers" : "",
+          column.size(),
+          isNumber && numbers < column.filled() ? " or no numbers" : "",
           isNumber ? "They count as the mean" : "That counts as a value of its own");
     }
-    for (ColumnFacts.Code code : isNumber ? facts.codes() : List.<ColumnFacts.Code>of()) {
-      String value =
-          new BigDecimal(String.valueOf(code.value())).stripTrailingZeros().toPlainString();
-      warnings.add(
-          "%s: %s occurs %,d times, far from all other values. If it means 'missing', write 'gaps:"
-              + " [%s]' in %s.",
-          column.name(), value, code.count(), value, TableOptions.FILE);
+    for (double end : List.of(column.range().getMin(), column.range().getMax())) {
+      long count = isNumber ? column.countIfFar(end) : 0;
+      if (count > 0) {
+        warnings.add(
+            "%s: %s occurs %,d times, far from all other values. If it means 'missing', write"
+                + " 'gaps: [%2$s]' in %s.",
+            column.name(), Notation.plain((float) end), count, TableOptions.FILE);
+      }
     }
-    if (facts.different() <= MOST_TELLING && tellsClass(column)) {
+    if (column.different() <= MOST_TELLING && tellsClass(column)) {
       warnings.add(
           "%s tells the class: each of its values belongs to one class. If you learn it only"
               + " afterwards, write 'ignore: [%s]' in %s.",
@@ -256,7 +185,7 @@ final class TableReview {
       classes[word] = found;
     }
     return labels.target().isEmpty()
-        && chosen.length >= LEAST_COUNTED
+        && chosen.length >= Role.LEAST_COUNTED
         && Arrays.stream(classes).filter(c -> c != Labels.NONE).distinct().count() > 1;
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.learning.data;
 
+import io.coppice.learning.random.SplitMix64;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -45,9 +46,22 @@ record TableSamples(
     }
     int[] rows = IntStream.of(starts).map(start -> start + length - 1).toArray();
     Labels labels = classes.labels(table, rows, areNumbers);
-    int outputs = labels.target().isPresent() ? 1 : Math.max(1, labels.classes().size());
-    return new Dataset(new Dataset.Shape(columns().size(), 1, length, outputs), this, labels)
-        .noting(table.notes().list());
+    Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
+    List<Column> values = table.columns().stream().filter(c -> c.role() == Role.VALUES).toList();
+    People people =
+        new People(rows, sample -> content(sample, values), Optional.of(table), classes.column());
+    return new Dataset(shape, this, labels, people).noting(table.notes().list());
+  }
+
+  /** A sum, so that the order of the columns does not matter. */
+  private long content(int sample, List<Column> columns) {
+    long hash = 0;
+    for (Column column : columns) {
+      for (int i = 0; i < length; i++) {
+        hash += SplitMix64.seed(column.name().hashCode(), i, column.hash(starts[sample] + i));
+      }
+    }
+    return hash;
   }
 
   private List<Column> columns() {
@@ -83,21 +97,6 @@ record TableSamples(
   @Override
   public Pixels without(String column) {
     return new TableSamples(table, classes, Optional.of(table.column(column)), starts, length);
-  }
-
-  @Override
-  public int cell(int sample, String name) {
-    Column column = table.column(name);
-    if (!column.hasWords()) {
-      throw new DataFormatException("%s: %s has too many different values.", table.file(), name);
-    }
-    int start = starts[sample];
-    if (IntStream.range(start, start + length).map(column::word).distinct().count() > 1) {
-      throw new DataFormatException(
-          "%sThe next %d rows are one sample, but differ in %s. Write a file for each value.",
-          table.place(start), length, name);
-    }
-    return column.word(start);
   }
 
   @Override

@@ -178,7 +178,7 @@ class PeoplesTablesTest {
           20240131, 20240201      ~ dates
           1700000000, 1700000060  ~ dates
           1700000000123, 1700000060456 ~ dates
-          4917612345678, 4430123456789 ~ numbers of 13 digits and more
+          4917612345678, 4430123456789 ~ names things
           """)
   void knowsTheKindOfAColumn(String cells, String kind) throws IOException {
     String[] values = cells.split(", ", -1);
@@ -214,7 +214,7 @@ class PeoplesTablesTest {
         .containsExactly(
             "income: the mean is 1.65 here, and 1610 in the run. Is that another unit, or another"
                 + " decimal mark?",
-            "work: the run does not know 20 of 40 values, such as 'sea'. It knows home, office.");
+            "work: the run does not know 20 of 40 values. It knows home, office.");
   }
 
   /** Files, separated by semicolons; the lines after their first one repeat. */
