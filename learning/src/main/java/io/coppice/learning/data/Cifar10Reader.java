@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
  * Reads CIFAR-10 in its binary form: an image is its label, then 1,024 bytes each of red, green and
@@ -28,17 +29,19 @@ final class Cifar10Reader {
    */
   static Dataset read(List<Path> batches) {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
-    batches.forEach(batch -> all.writeBytes(content(batch)));
-    byte[] records = all.toByteArray();
-    int[] labels = new int[records.length / RECORD];
-    for (int i = 0; i < labels.length; i++) {
-      labels[i] = records[i * RECORD];
+    IntStream.Builder labels = IntStream.builder();
+    for (Path batch : batches) {
+      byte[] records = content(batch);
+      for (int i = 0; i < records.length; i += RECORD) {
+        labels.add(records[i] & 0xff);
+        all.write(records, i + 1, SHAPE.imageSize());
+      }
     }
+    String place = batches.getFirst().getParent() + ": ";
     return new Dataset(
         SHAPE,
-        new Pixels.OfBytes(
-            records, 1, RECORD, SHAPE.imageSize(), Optional.of(PixelScaling.CIFAR10)),
-        Labels.numbered(labels, SHAPE.classes()));
+        new Pixels.OfBytes(all.toByteArray(), SHAPE.imageSize(), Optional.of(PixelScaling.CIFAR10)),
+        Labels.numbered(place, labels.build().toArray(), SHAPE.classes()));
   }
 
   private static byte[] content(Path batch) {
@@ -52,13 +55,6 @@ final class Cifar10Reader {
       throw new DataFormatException(
           "%s has %d bytes, which is not a multiple of CIFAR-10's image size, %d bytes.",
           batch, content.length, RECORD);
-    }
-    for (int i = 0; i < content.length; i += RECORD) {
-      if (content[i] < 0 || content[i] >= SHAPE.classes()) {
-        throw new DataFormatException(
-            "%s: label %d is %d, which is not in 0 to %d.",
-            batch, i / RECORD, content[i] & 0xff, SHAPE.classes() - 1);
-      }
     }
     return content;
   }

@@ -24,9 +24,6 @@ record ClassColumn(Optional<Column> column, String remark) {
   /** Columns with more values are rarely classes. */
   private static final int MOST_CLASSES = 20;
 
-  /** A column with fewer rows for each of its many values has no classes. */
-  private static final int LEAST_ROWS = 5;
-
   private static final int MOST_SHOWN = 4;
 
   /** Characters. */
@@ -168,8 +165,8 @@ record ClassColumn(Optional<Column> column, String remark) {
     }
     Column found = column.get();
     List<Double> limits = table.options().ranges();
-    if (limits.isEmpty()
-        && areNumbers.filter(_ -> found.hasWords()).orElseGet(() -> isMeasured(found))) {
+    boolean areMany = Labels.areTooMany(found.different(), found.filled());
+    if (limits.isEmpty() && (!found.hasWords() || areNumbers.orElse(areMany))) {
       return numbers(table, found, rows);
     }
     Labels.Builder labels = new Labels.Builder();
@@ -196,13 +193,6 @@ record ClassColumn(Optional<Column> column, String remark) {
       labels.add(Float.isNaN(number) ? "" : String.valueOf(number), () -> table.place(row));
     }
     return labels.build().scaledBy(Moments.target(numbers));
-  }
-
-  /** Whether there are too many values for classes. */
-  private static boolean isMeasured(Column column) {
-    int values = column.different();
-    return !column.hasWords()
-        || (values > MOST_CLASSES && LEAST_ROWS * (long) values > column.filled());
   }
 
   private static String range(float value, List<Double> limits) {

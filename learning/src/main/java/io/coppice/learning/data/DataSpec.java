@@ -22,6 +22,7 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -72,6 +73,8 @@ public record DataSpec(
           .build();
 
   /**
+   * Null means empty, as in JSON. Only the label must not be null.
+   *
    * @throws IllegalArgumentException if a name occurs twice, or the lists do not match
    */
   public DataSpec {
@@ -81,6 +84,8 @@ public record DataSpec(
     ignored = copy(ignored);
     means = copy(means);
     deviations = copy(deviations);
+    pictures = Objects.requireNonNullElse(pictures, Optional.empty());
+    target = Objects.requireNonNullElse(target, Optional.empty());
     leftOut = leftOut == null ? USUAL_LEFT_OUT : leftOut;
     checkNames("class", classes);
     checkNames("column", columns.stream().map(Feature::name).toList());
@@ -146,17 +151,7 @@ public record DataSpec(
   /** For a table. */
   public static DataSpec ofTable(
       Optional<String> label, List<String> classes, List<Feature> columns) {
-    return new DataSpec(
-        label,
-        classes,
-        List.of(),
-        columns,
-        List.of(),
-        List.of(),
-        List.of(),
-        USUAL_LEFT_OUT,
-        Optional.empty(),
-        Optional.empty());
+    return new DataSpec(label, classes, null, columns, null, null, null, null, null, null);
   }
 
   /**
@@ -223,17 +218,9 @@ public record DataSpec(
 
   /** The same for a network that scales its input itself. */
   public DataSpec unscaled() {
+    List<Feature> raw = columns.stream().map(Feature::unscaled).toList();
     return new DataSpec(
-        label,
-        classes,
-        shares,
-        columns.stream().map(Feature::unscaled).toList(),
-        ignored,
-        List.of(),
-        List.of(),
-        leftOut,
-        pictures,
-        target);
+        label, classes, shares, raw, ignored, null, null, leftOut, pictures, target);
   }
 
   /** The same for pictures or arrays that are scaled like this. */
@@ -261,8 +248,8 @@ public record DataSpec(
   public DataSpec predicting(Target number) {
     return new DataSpec(
         label,
-        List.of(),
-        List.of(),
+        null,
+        null,
         columns,
         ignored,
         means,

@@ -1,12 +1,12 @@
 package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.format;
 
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -47,14 +47,9 @@ public final class Dataset {
   public record Shape(int channels, int height, int width, int classes) {
 
     public Shape {
+      List<Integer> all = List.of(channels, height, width, classes);
       checkArgument(
-          channels >= 1 && height >= 1 && width >= 1 && classes >= 1,
-          "Images have at least 1 channel, row, column and class, not %d x %d x %d in %d"
-              + " classes.",
-          channels,
-          height,
-          width,
-          classes);
+          Collections.min(all) >= 1, "The shape is %s; each number must be at least 1.", all);
     }
 
     /** Values in an image. */
@@ -95,17 +90,11 @@ public final class Dataset {
    * @throws IllegalArgumentException if the arrays do not match or a label is out of range
    */
   public static Dataset ofBytes(Shape shape, byte[] pixels, int[] labels) {
-    if (pixels.length != (long) labels.length * shape.imageSize()) {
-      throw new IllegalArgumentException(
-          String.format(
-              "%d labels need %d bytes of images, not %d.",
-              labels.length, (long) labels.length * shape.imageSize(), pixels.length));
-    }
-    checkLabels(labels, shape.classes());
-    return new Dataset(
-        shape,
-        new Pixels.OfBytes(pixels, shape.imageSize()),
-        Labels.numbered(labels.clone(), shape.classes()));
+    long needed = (long) labels.length * shape.imageSize();
+    checkArgument(
+        pixels.length == needed, "The images have %d bytes, not %d.", pixels.length, needed);
+    Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
+    return new Dataset(shape, new Pixels.OfBytes(pixels, shape.imageSize()), numbered);
   }
 
   /**
@@ -117,33 +106,10 @@ public final class Dataset {
    * @throws IllegalArgumentException if the arrays do not match or a label is out of range
    */
   public static Dataset ofFloats(Shape shape, float[][] images, int[] labels) {
-    checkArgument(
-        images.length == labels.length,
-        "There are %d labels for %d images.",
-        labels.length,
-        images.length);
-    for (int i = 0; i < images.length; i++) {
-      if (images[i].length != shape.imageSize()) {
-        throw new IllegalArgumentException(
-            String.format(
-                "Image %d has %d values instead of %d.", i, images[i].length, shape.imageSize()));
-      }
-    }
-    checkLabels(labels, shape.classes());
-    return new Dataset(
-        shape,
-        new Pixels.OfFloats(images.clone(), false),
-        Labels.numbered(labels.clone(), shape.classes()));
-  }
-
-  private static void checkLabels(int[] labels, int classes) {
-    for (int i = 0; i < labels.length; i++) {
-      if (labels[i] < 0 || labels[i] >= classes) {
-        throw new IllegalArgumentException(
-            String.format(
-                "Image %d has label %d, which is not in 0 to %d.", i, labels[i], classes - 1));
-      }
-    }
+    boolean fit = Arrays.stream(images).allMatch(image -> image.length == shape.imageSize());
+    checkArgument(fit && images.length == labels.length, "Each label needs an image of %s.", shape);
+    Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
+    return new Dataset(shape, new Pixels.OfFloats(images.clone()), numbered);
   }
 
   public int size() {
@@ -229,11 +195,6 @@ public final class Dataset {
     return labels.target();
   }
 
-  /** Whether a run will predict numbers, not classes. */
-  boolean hasNumbers() {
-    return target().isPresent() || (pixels.areMeasurements() && labels.areNumbers());
-  }
-
   /** The name of an image's class in the files; empty if it has none. */
   public String className(int index) {
     return labels.name(at(index));
@@ -254,8 +215,15 @@ public final class Dataset {
     return IntStream.range(0, size()).mapToObj(this::className).collect(Collectors.toSet());
   }
 
-  Pixels pixels() {
-    return pixels;
+  /** The rows of a table that no run has prepared yet; empty for other data. */
+  Optional<TableSamples> rows() {
+    return pixels instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
+  }
+
+  /** The same samples with other values or labels. */
+  private Dataset with(Pixels values, int channels, Labels answers, int outputs) {
+    Shape changed = new Shape(channels, height(), width(), outputs);
+    return new Dataset(changed, values, answers, people, view, notes);
   }
 
   /** Whether a run may want these in another size and other colours. */
@@ -270,14 +238,13 @@ public final class Dataset {
 
   /** The same data with further notes. */
   Dataset noting(List<String> more) {
-    List<String> all = new ArrayList<>(notes);
-    all.addAll(more);
+    List<String> all = Stream.concat(notes.stream(), more.stream()).toList();
     return new Dataset(shape, pixels, labels, people, view, all);
   }
 
   /** The names of the columns; empty if they have none. */
   public List<String> features() {
-    return pixels.features();
+    return rows().map(TableSamples::features).orElse(List.of());
   }
 
   /**
@@ -292,10 +259,8 @@ public final class Dataset {
 
   /** The same samples, but nobody learns from a column. */
   Dataset without(String column) {
-    Pixels others = pixels.without(column);
-    int channels = features().isEmpty() ? channels() : others.features().size();
-    return new Dataset(
-        new Shape(channels, height(), width(), classes()), others, labels, people, view, notes);
+    Optional<TableSamples> others = rows().map(rows -> rows.without(column));
+    return others.map(rows -> with(rows, rows.features().size(), labels, classes())).orElse(this);
   }
 
   /**
@@ -313,10 +278,7 @@ public final class Dataset {
    * @throws IndexOutOfBoundsException if there is no such image
    */
   public Dataset subset(int[] indices) {
-    int[] chosen = new int[indices.length];
-    for (int i = 0; i < indices.length; i++) {
-      chosen[i] = at(indices[i]);
-    }
+    int[] chosen = Arrays.stream(indices).map(this::at).toArray();
     return new Dataset(shape, pixels, labels, people, chosen, notes);
   }
 
@@ -326,8 +288,7 @@ public final class Dataset {
    * @param problem why the classes are unknown
    */
   Dataset withoutClasses(String problem) {
-    return new Dataset(
-        shape, pixels, Labels.unknown(labels.ids().length, problem), people, view, notes);
+    return with(pixels, channels(), Labels.unknown(labels.ids().length, problem), classes());
   }
 
   /** Whether any sample has a class. */
@@ -341,8 +302,7 @@ public final class Dataset {
    * @throws DataFormatException if a label is not a number
    */
   public Dataset predicting(Target target) {
-    Shape single = new Shape(channels(), height(), width(), 1);
-    return new Dataset(single, pixels, labels.scaledBy(target), people, view, notes);
+    return with(pixels, channels(), labels.scaledBy(target), 1);
   }
 
   /**
@@ -397,9 +357,8 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing
    */
   public Dataset fitToPredict(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    Dataset all = shaped(input, spec.pictureFit()).labelledAs(spec);
-    return new Dataset(all.shape, all.pixels, all.labels.orNone(), all.people, view, notes)
-        .prepare(spec);
+    Dataset all = shaped(input, spec.pictureFit()).labelledBy(spec.label(), spec.target());
+    return all.with(all.pixels, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
   }
 
   /**
@@ -408,24 +367,23 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing, or too many samples are of unknown classes
    */
   public Dataset fit(DataSpec spec) {
-    Dataset all = labelledAs(spec);
-    Dataset known = all.labelled();
-    return known
-        .noting(
-            known.size() == all.size()
-                ? List.of()
-                : List.of(
-                    String.format(
-                        Locale.ROOT,
-                        "Left out: %,d of %,d samples, because they have no label.",
-                        all.size() - known.size(),
-                        all.size())))
-        .prepare(spec)
-        .known(spec);
+    Dataset all = labelledBy(spec.label(), spec.target());
+    return all.labelled().counting(all, ", because they have no label.").prepare(spec).known(spec);
   }
 
-  private Dataset labelledAs(DataSpec spec) {
-    return pixels.labelledAs(spec).map(this::relabelled).orElse(this);
+  /** Says how many of all samples these lack, and why. */
+  private Dataset counting(Dataset all, String reason) {
+    String note = format("Left out: %,d of %,d samples%s", all.size() - size(), all.size(), reason);
+    return size() == all.size() ? this : noting(List.of(note));
+  }
+
+  /** The same samples with the label of a run, or of the training data. */
+  Dataset labelledBy(Optional<String> label, Optional<Target> target) {
+    if (!(pixels instanceof TableSamples rows)) {
+      return this;
+    }
+    ClassColumn column = label.isEmpty() ? rows.classes() : ClassColumn.of(rows.table(), label);
+    return relabelled(rows.labelled(column, Optional.of(target.isPresent())));
   }
 
   private Dataset relabelled(Dataset other) {
@@ -435,20 +393,16 @@ public final class Dataset {
   /** A competition's test data lack the column with the classes, which tells the column. */
   Dataset withLabelMissingIn(Dataset test) {
     return pixels instanceof TableSamples rows && test.pixels instanceof TableSamples others
-        ? rows.withLabelMissingIn(others).map(this::relabelled).orElse(this)
-        : this;
-  }
-
-  /** These test data with the classes in the same column as in the training data. */
-  Dataset withLabelOf(Dataset train) {
-    return pixels instanceof TableSamples rows && train.pixels instanceof TableSamples others
-        ? relabelled(rows.withLabelOf(others, train.target().isPresent()))
+        ? ClassColumn.missingIn(others.table(), rows.table())
+            .map(column -> relabelled(rows.labelled(column, Optional.empty())))
+            .orElse(this)
         : this;
   }
 
   private Dataset prepare(DataSpec spec) {
     checkColumns(spec);
-    Pixels prepared = pixels.prepare(spec);
+    Pixels prepared =
+        pixels instanceof TableSamples rows ? TableInputs.of(rows, spec.columns()) : pixels;
     int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
     if (!spec.scaling().isNone()) {
       if (spec.means().size() != channels) {
@@ -457,15 +411,10 @@ public final class Dataset {
       }
       prepared = new Pixels.Scaled(prepared, spec.scaling(), shape.height() * shape.width());
     }
-    if (spec.target().isPresent()) {
-      Shape single = new Shape(channels, shape.height(), shape.width(), 1);
-      return new Dataset(single, prepared, labels, people, view, notes)
-          .noting(pixels.doubts(spec))
-          .predicting(spec.target().get());
-    }
-    Shape fitted = new Shape(channels, shape.height(), shape.width(), spec.classes().size());
-    return new Dataset(fitted, prepared, labels.numberedAs(spec.classes()), people, view, notes)
-        .noting(pixels.doubts(spec));
+    Labels answers =
+        spec.target().map(labels::scaledBy).orElseGet(() -> labels.numberedAs(spec.classes()));
+    return with(prepared, channels, answers, spec.outputs())
+        .noting(rows().map(rows -> RunDoubts.of(rows.table(), spec.columns())).orElse(List.of()));
   }
 
   private void checkColumns(DataSpec spec) {
@@ -487,12 +436,8 @@ public final class Dataset {
     if (known.length == size()) {
       return this;
     }
-    Labels.Name unknown =
-        IntStream.range(0, size())
-            .filter(i -> !isKnown(i))
-            .mapToObj(i -> labels.classes().get(labels.ids()[at(i)]))
-            .findFirst()
-            .orElseThrow();
+    int first = IntStream.range(0, size()).filter(i -> !isKnown(i)).findFirst().orElseThrow();
+    Labels.Name unknown = labels.classes().get(labels.ids()[at(first)]);
     String reason =
         String.format(
             "%sThere is no class '%s' in this run; its classes are %s.",
@@ -500,15 +445,7 @@ public final class Dataset {
     if (size() - known.length > spec.leftOut() * size()) {
       throw new DataFormatException(reason);
     }
-    return subset(known)
-        .noting(
-            List.of(
-                String.format(
-                    Locale.ROOT,
-                    "Left out: %,d of %,d samples. %s",
-                    size() - known.length,
-                    size(),
-                    reason)));
+    return subset(known).counting(this, ". " + reason);
   }
 
   /** The settings that {@link #proposal} suggests for a run on this data. */
@@ -523,24 +460,19 @@ public final class Dataset {
    * @throws DataFormatException if the classes are unknown
    */
   public Proposal proposal() {
-    return pixels
-        .propose(labels, IntStream.range(0, size()).map(this::at).toArray())
-        .orElseGet(
-            () -> {
-              PixelScaling scaling =
-                  pixels.areMeasurements()
-                      ? Moments.of(this)
-                      : pixels.usualScaling().orElse(PixelScaling.none(channels()));
-              boolean isNumber = hasNumbers();
-              DataSpec spec =
-                  DataSpec.ofClasses(isNumber ? List.of() : labels.names()).scaledBy(scaling);
-              return new Proposal(
-                  isNumber ? spec.predicting(Moments.target(numbers())) : spec, List.of());
-            });
-  }
-
-  private double[] numbers() {
-    return IntStream.range(0, size()).mapToDouble(i -> Double.parseDouble(className(i))).toArray();
+    Notes told = new Notes();
+    List<String> classes = target().isPresent() ? List.of() : labels.names();
+    if (pixels instanceof Pictures pictures) {
+      pictures.review(classes, told);
+    }
+    int[] chosen = IntStream.range(0, size()).map(this::at).toArray();
+    DataSpec spec =
+        pixels instanceof TableSamples rows
+            ? new TableReview(rows, labels, chosen, told)
+                .propose()
+                .with(classes, labelled().shares(classes))
+            : DataSpec.ofClasses(classes).scaledBy(pixels.usualScaling(this));
+    return new Proposal(target().map(spec::predicting).orElse(spec), told.list());
   }
 
   /**
@@ -548,10 +480,7 @@ public final class Dataset {
    * without samples counts as if it had one.
    */
   public List<Double> shares(List<String> classes) {
-    Map<String, Long> counts =
-        IntStream.range(0, size())
-            .mapToObj(this::className)
-            .collect(Collectors.groupingBy(name -> name, Collectors.counting()));
+    Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::at));
     return classes.stream()
         .map(name -> Moments.rounded((double) counts.getOrDefault(name, 1L) / size(), 3))
         .toList();

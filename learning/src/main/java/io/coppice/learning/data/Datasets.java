@@ -1,5 +1,7 @@
 package io.coppice.learning.data;
 
+import static io.coppice.learning.Preconditions.format;
+
 import io.coppice.learning.random.SplitMix64;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -41,7 +43,7 @@ public final class Datasets {
     private List<String> untested() {
       Set<String> classes = new TreeSet<>(train.classNames());
       classes.removeAll(test.classNames());
-      return classes.isEmpty() || train.hasNumbers()
+      return classes.isEmpty() || train.target().isPresent()
           ? List.of()
           : List.of("There is nothing to test " + DataSpec.listed(List.copyOf(classes)) + " with.");
     }
@@ -81,8 +83,7 @@ public final class Datasets {
           }
           Dataset train = source.train().get();
           boolean isLabelOpen =
-              train.pixels() instanceof TableSamples rows
-                  && rows.table().options().label().isEmpty();
+              train.rows().filter(rows -> rows.table().options().label().isEmpty()).isPresent();
           return isLabelOpen && source.test().isPresent()
               ? train.withLabelMissingIn(source.test().get().get())
               : train;
@@ -111,10 +112,12 @@ public final class Datasets {
           if (test.isEmpty()) {
             return holdOut(path, train);
           }
-          Dataset labelled = test.get().withLabelOf(train);
+          Optional<String> column =
+              train.rows().flatMap(rows -> rows.classes().column()).map(Column::name);
+          Dataset labelled = test.get().labelledBy(column, train.target());
           return labelled.hasClasses()
               ? new Parts(train, labelled.labelled(), false)
-              : holdOut(path, train.noting(List.of(unlabelled(path, train, labelled))));
+              : holdOut(path, train.noting(List.of(unlabelled(labelled))));
         });
   }
 
@@ -134,18 +137,10 @@ public final class Datasets {
     }
   }
 
-  private static String unlabelled(Path path, Dataset train, Dataset test) {
-    return train.pixels() instanceof TableSamples known && test.pixels() instanceof TableSamples own
-        ? String.format(
-            "%s has no column '%s' with classes, so it is left out. A fifth of %s is kept for"
-                + " tests.",
-            own.table().file().getFileName(),
-            known.classes().column().orElseThrow().name(),
-            known.table().file().getFileName())
-        : String.format(
-            "The test data in %s has no classes, so it is left out. A fifth of the others is kept"
-                + " for tests.",
-            path);
+  private static String unlabelled(Dataset test) {
+    return format(
+        "%s has no usable labels, so it is left out. A fifth of the other data is kept for tests.",
+        test.rows().map(rows -> rows.table().file().toString()).orElse("The test data"));
   }
 
   private static Parts holdOut(Path path, Dataset all) {
@@ -173,7 +168,7 @@ public final class Datasets {
   /** Tests need samples of rare classes, too. */
   private static BitSet ofEachClass(Dataset all) {
     BitSet heldOut = new BitSet();
-    boolean areNumbers = all.hasNumbers();
+    boolean areNumbers = all.target().isPresent();
     for (int c = 0; c < (areNumbers ? 1 : all.classes()); c++) {
       int number = c;
       int[] samples =

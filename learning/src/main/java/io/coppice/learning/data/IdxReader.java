@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.Arrays;
 
 /**
  * Reads images in IDX form, like MNIST: a big-endian header (magic number, size of every
@@ -33,17 +34,10 @@ final class IdxReader {
           images, pixels.sizes()[0], labels, labelled.sizes()[0]);
     }
     int[] values = new int[labelled.bytes().length];
-    for (int i = 0; i < values.length; i++) {
-      values[i] = labelled.bytes()[i] & 0xff;
-      if (values[i] >= classes) {
-        throw new DataFormatException(
-            "%s: label %d is %d, which is not in 0 to %d.", labels, i, values[i], classes - 1);
-      }
-    }
-    return Dataset.ofBytes(
-        new Dataset.Shape(1, pixels.sizes()[1], pixels.sizes()[2], classes),
-        pixels.bytes(),
-        values);
+    Arrays.setAll(values, i -> labelled.bytes()[i] & 0xff);
+    Dataset.Shape shape = new Dataset.Shape(1, pixels.sizes()[1], pixels.sizes()[2], classes);
+    Labels numbered = Labels.numbered(labels + ": ", values, classes);
+    return new Dataset(shape, new Pixels.OfBytes(pixels.bytes(), shape.imageSize()), numbered);
   }
 
   @SuppressWarnings("ArrayRecordComponent") // never compared

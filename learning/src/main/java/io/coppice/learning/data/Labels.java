@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.function.IntToDoubleFunction;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -59,11 +60,20 @@ record Labels(
           .thenComparing(name -> isWhole(name) ? Long.parseLong(name) : 0)
           .thenComparing(Comparator.naturalOrder());
 
-  /** Labels that are numbers from 0 to below {@code classes}. */
-  static Labels numbered(int[] labels, int classes) {
+  /**
+   * Labels that are numbers from 0 to below {@code classes}.
+   *
+   * @param place start of the message if one is not
+   */
+  static Labels numbered(String place, int[] labels, int classes) {
+    for (int i = 0; i < labels.length; i++) {
+      if (labels[i] < 0 || labels[i] >= classes) {
+        throw new DataFormatException(
+            "%slabel %d is %d, which is not in 0 to %d.", place, i, labels[i], classes - 1);
+      }
+    }
     return inOrder(
-        labels,
-        DataSpec.numbered(classes).classes().stream().map(name -> new Name(name, "")).toList());
+        labels, IntStream.range(0, classes).mapToObj(c -> new Name("" + c, "")).toList());
   }
 
   /** Classes that are numbered in the order of the list. */
@@ -187,11 +197,24 @@ record Labels(
     return new Labels(ids, classes, scaled, ones(scaled.length), Optional.of(scale), "");
   }
 
-  /** Whether the labels are so many different numbers that classes would make no sense. */
-  boolean areNumbers() {
-    return classes.size() > MOST_FEW_CLASSES
-        && ids.length < (long) SAMPLES_OF_A_CLASS * classes.size()
-        && classes.stream().allMatch(found -> isNumber(found.name()));
+  /** Whether there are so many different values that classes would make no sense. */
+  static boolean areTooMany(int different, int samples) {
+    return different > MOST_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
+  }
+
+  /** The same labels as numbers to predict, if they are too many for classes. */
+  Labels orNumbers() {
+    if (!areTooMany(classes.size(), ids.length) || !names().stream().allMatch(Labels::isNumber)) {
+      return this;
+    }
+    IntStream samples = IntStream.range(0, ids.length).filter(this::isLabelled);
+    return scaledBy(
+        Moments.target(samples.mapToDouble(i -> Double.parseDouble(name(i))).toArray()));
+  }
+
+  /** How many of some samples each class has. */
+  Map<String, Long> counts(IntStream samples) {
+    return samples.boxed().collect(Collectors.groupingBy(this::name, Collectors.counting()));
   }
 
   private static boolean isNumber(String name) {

@@ -14,6 +14,12 @@ final class Notes {
     sentences.add(Preconditions.format(format, values));
   }
 
+  void addIf(boolean applies, String format, Object... values) {
+    if (applies) {
+      add(format, values);
+    }
+  }
+
   List<String> list() {
     return List.copyOf(sentences);
   }

@@ -120,7 +120,8 @@ final class NumpyReader {
       String name = labels.entrySize() == 1 ? labels.text(i) : position(labels, i);
       classes.add(name, () -> labels.where() + "[" + sample + "]: ");
     }
-    return dataset(samples, layout(shape), classes.build());
+    return dataset(
+        samples, layout(shape), samples.isBytes() ? classes.build() : classes.build().orNumbers());
   }
 
   /** The class in a row of zeros and a one. */
@@ -172,8 +173,7 @@ final class NumpyReader {
     int count = labels.ids().length;
     int size = samples.entrySize();
     Dataset.Shape shape =
-        new Dataset.Shape(
-            layout.channels, layout.height, layout.width, Math.max(1, labels.classes().size()));
+        new Dataset.Shape(layout.channels, layout.height, layout.width, labels.outputs());
     if (samples.isBytes()) {
       byte[] pixels = new byte[count * size];
       for (int i = 0; i < pixels.length; i++) {
@@ -195,6 +195,6 @@ final class NumpyReader {
         }
       }
     }
-    return new Dataset(shape, new Pixels.OfFloats(values, true), labels);
+    return new Dataset(shape, new Pixels.OfFloats(values), labels);
   }
 }

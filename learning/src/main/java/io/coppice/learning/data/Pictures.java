@@ -5,7 +5,6 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.learning.data.PictureFile.Size;
 import io.coppice.learning.data.PictureFile.UnusableException;
 import io.coppice.learning.random.SplitMix64;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -197,16 +196,17 @@ final class Pictures implements Pixels {
         size.width(), size.height(), size.height(), size.width());
   }
 
+  /** Pixels all have the same scale. */
   @Override
-  public Optional<Proposal> propose(Labels labels, int[] chosen) {
-    List<String> notes = new ArrayList<>(advice.isEmpty() ? List.of() : List.of(advice));
-    if (labels.names().size() == 1) {
-      notes.add("All pictures are of one class, " + labels.names().getFirst() + ".");
-    }
-    return Optional.of(
-        new Proposal(
-            DataSpec.ofClasses(labels.names()).scaledBy(PixelScaling.none(format.channels)),
-            notes));
+  public PixelScaling usualScaling(Dataset data) {
+    return pixels.usualScaling(data);
+  }
+
+  /** What a person should know before training on these classes. */
+  void review(List<String> classes, Notes notes) {
+    notes.addIf(!advice.isEmpty(), advice);
+    notes.addIf(
+        classes.size() == 1, "All pictures are of one class, %s.", DataSpec.listed(classes));
   }
 
   /**

@@ -23,64 +23,18 @@ interface Pixels {
     return Optional.empty();
   }
 
-  /** Whether these are measurements, each with its own scale. Pixels all have the same scale. */
-  default boolean areMeasurements() {
-    return false;
-  }
-
-  /** How runs on these data usually scale them; empty if that follows from the values. */
-  default Optional<PixelScaling> usualScaling() {
-    return Optional.empty();
-  }
-
-  /** The names of the channels; empty if they have none. */
-  default List<String> features() {
-    return List.of();
+  /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
+  default PixelScaling usualScaling(Dataset data) {
+    return Moments.of(data);
   }
 
   /**
-   * The inputs of a network, prepared as a run says. Only columns of tables differ from the values.
+   * One byte per value, as in a file; 255 becomes 1.
    *
-   * @throws DataFormatException if a column is missing
-   */
-  default Pixels prepare(DataSpec spec) {
-    return this;
-  }
-
-  /** What looks wrong when these data meet a run, in sentences. */
-  default List<String> doubts(DataSpec spec) {
-    return List.of();
-  }
-
-  /** The same samples with the classes that a run means; empty if these are the right ones. */
-  default Optional<Dataset> labelledAs(DataSpec spec) {
-    return Optional.empty();
-  }
-
-  /** The same samples, but nobody learns from a column. */
-  default Pixels without(String column) {
-    return this;
-  }
-
-  /**
-   * What a table suggests for a run; empty if this is none.
-   *
-   * @param samples that count for means and shares
-   */
-  default Optional<Proposal> propose(Labels labels, int[] samples) {
-    return Optional.empty();
-  }
-
-  /**
-   * One byte per value, as in a file; 255 becomes 1. An image takes {@code imageSize} bytes. The
-   * first starts at {@code start}, the others {@code stride} bytes apart.
-   *
-   * @param usualScaling what runs on published data usually do; empty for other pictures
+   * @param usual what runs on published data usually do; empty for other pictures
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record OfBytes(
-      byte[] bytes, int start, int stride, int imageSize, Optional<PixelScaling> usualScaling)
-      implements Pixels {
+  record OfBytes(byte[] bytes, int imageSize, Optional<PixelScaling> usual) implements Pixels {
 
     private static final float[] FRACTIONS = new float[256];
 
@@ -90,43 +44,40 @@ interface Pixels {
       }
     }
 
-    /** Images without gaps between them. */
     OfBytes(byte[] bytes, int imageSize) {
-      this(bytes, 0, imageSize, imageSize, Optional.empty());
+      this(bytes, imageSize, Optional.empty());
+    }
+
+    @Override
+    public PixelScaling usualScaling(Dataset data) {
+      return usual.orElse(PixelScaling.none(data.channels()));
     }
 
     @Override
     public void copy(int image, float[] target, int offset) {
-      int from = start + image * stride;
+      int from = image * imageSize;
       for (int i = 0; i < imageSize; i++) {
         target[offset + i] = FRACTIONS[bytes[from + i] & 0xff];
       }
     }
   }
 
-  /**
-   * One array per sample.
-   *
-   * @param areMeasurements false for fractions of white
-   */
+  /** Measurements, one array per sample. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record OfFloats(float[][] images, boolean areMeasurements) implements Pixels {
+  record OfFloats(float[][] images) implements Pixels {
 
     /** An array does not say which of its dimensions are channels. */
     @Override
     public Optional<Pixels> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
       List<Integer> lengths = found.lengths();
+      boolean isSameSize = found.imageSize() == wanted.imageSize();
       if (lengths.equals(wanted.lengths())
-          || (lengths.size() == 1 && wanted.channels() == 1 && isSameSize(found, wanted))) {
+          || (lengths.size() == 1 && wanted.channels() == 1 && isSameSize)) {
         return Optional.of(this);
       }
       return lengths.size() == 2 && lengths.reversed().equals(wanted.lengths())
           ? Optional.of(new Transposed(this, lengths.getFirst(), lengths.getLast()))
           : Optional.empty();
-    }
-
-    private static boolean isSameSize(Dataset.Shape found, Dataset.Shape wanted) {
-      return found.imageSize() == wanted.imageSize();
     }
 
     @Override
@@ -145,11 +96,6 @@ interface Pixels {
       for (int i = 0; i < values.length; i++) {
         target[offset + i % columns * rows + i / columns] = values[i];
       }
-    }
-
-    @Override
-    public boolean areMeasurements() {
-      return pixels.areMeasurements();
     }
   }
 

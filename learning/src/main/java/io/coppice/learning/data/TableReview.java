@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.format;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -33,6 +34,7 @@ final class TableReview {
 
   private final TableSamples samples;
   private final Labels labels;
+  private final Notes notes;
 
   /** The samples that count for means and shares. */
   private final int[] chosen;
@@ -43,14 +45,15 @@ final class TableReview {
   private final Notes gaps = new Notes();
   private final Notes warnings = new Notes();
 
-  TableReview(TableSamples samples, Labels labels, int[] chosen) {
+  TableReview(TableSamples samples, Labels labels, int[] chosen, Notes notes) {
+    this.notes = notes;
     this.samples = samples;
     this.labels = labels;
     this.chosen = Arrays.stream(chosen).filter(labels::isLabelled).toArray();
   }
 
-  Proposal propose() {
-    List<String> classes = labels.target().isPresent() ? List.of() : labels.names();
+  /** The label and the columns, still without classes. */
+  DataSpec propose() {
 
     int[] counted = rows(chosen);
     for (String name : samples.features()) {
@@ -62,24 +65,12 @@ final class TableReview {
       throw new DataFormatException(
           samples.table().file() + " has no column to learn from. " + leftOut());
     }
-    int[] counts = counts(classes);
-    List<Double> shares =
-        Arrays.stream(counts)
-            .mapToObj(count -> Moments.rounded(Math.max(1.0, count) / chosen.length, 3))
-            .toList();
-    DataSpec spec =
-        new DataSpec(
-            samples.classes().column().map(Column::name),
-            classes,
-            shares,
-            features,
-            ignored,
-            List.of(),
-            List.of(),
-            DataSpec.USUAL_LEFT_OUT,
-            Optional.empty(),
-            Optional.empty());
-    return new Proposal(labels.target().map(spec::predicting).orElse(spec), notes(classes, counts));
+    tell();
+    if (labels.target().isEmpty()) {
+      reviewClasses(labels.names());
+    }
+    Optional<String> label = samples.classes().column().map(Column::name);
+    return new DataSpec(label, null, null, features, ignored, null, null, null, null, null);
   }
 
   /** The rows of samples, each once. */
@@ -189,52 +180,37 @@ final class TableReview {
         && Arrays.stream(classes).filter(c -> c != Labels.NONE).distinct().count() > 1;
   }
 
-  /** How many of the chosen samples each class has. */
-  private int[] counts(List<String> classes) {
-    int[] counts = new int[classes.size()];
-    if (counts.length > 0) {
-      Labels numbered = labels.numberedAs(classes);
-      Arrays.stream(chosen).forEach(sample -> counts[numbered.number(sample)]++);
-    }
-    return counts;
+  private void tell() {
+    notes.addIf(!samples.classes().remark().isEmpty(), samples.classes().remark());
+    notes.addIf(!reasons.isEmpty(), leftOut());
+    int[] ids = labels.ids();
+    long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
+    notes.addIf(
+        none > 0, "Left out: %,d of %,d rows, because they have no class.", none, ids.length);
+    gaps.list().stream().limit(MOST_NOTES).forEach(notes::add);
+    int more = gaps.list().size() - MOST_NOTES;
+    notes.addIf(more > 0, "%d more columns have missing values.", more);
+    warnings.list().forEach(notes::add);
   }
 
-  private List<String> notes(List<String> classes, int[] counts) {
-    Notes notes = new Notes();
-    if (!samples.classes().remark().isEmpty()) {
-      notes.add(samples.classes().remark());
-    }
-    if (!reasons.isEmpty()) {
-      notes.add(leftOut());
-    }
-    long unlabelled = Arrays.stream(labels.ids()).filter(id -> id == Labels.NONE).count();
-    if (unlabelled > 0) {
-      notes.add(
-          "Left out: %,d of %,d rows, because they have no class.",
-          unlabelled, labels.ids().length);
-    }
-    gaps.list().stream().limit(MOST_NOTES).forEach(notes::add);
-    if (gaps.list().size() > MOST_NOTES) {
-      notes.add("%d more columns have missing values.", gaps.list().size() - MOST_NOTES);
-    }
-    warnings.list().forEach(notes::add);
+  private void reviewClasses(List<String> classes) {
     Map<String, String> seen = new HashMap<>();
     for (String name : classes) {
       String other = seen.put(name.toLowerCase(Locale.ROOT), name);
-      if (other != null) {
-        notes.add("The classes '%s' and '%s' differ only in capital letters.", other, name);
-      }
+      notes.addIf(
+          other != null, "The classes '%s' and '%s' differ only in capital letters.", other, name);
     }
-    int rarest = 0;
-    for (int c = 0; c < counts.length; c++) {
-      rarest = counts[c] < counts[rarest] ? c : rarest;
-    }
-    if (counts.length > 1 && counts[rarest] < RARE * chosen.length / counts.length) {
+    Map<String, Long> counts = labels.counts(Arrays.stream(chosen));
+    String rarest =
+        classes.stream()
+            .min(Comparator.comparing(name -> counts.getOrDefault(name, 0L)))
+            .orElse("");
+    long count = counts.getOrDefault(rarest, 0L);
+    if (count * classes.size() < RARE * chosen.length) {
       notes.add(
           "Only %,d of %,d rows %s of class %s. Accuracy says little here; look at the recall.",
-          counts[rarest], chosen.length, counts[rarest] == 1 ? "is" : "are", classes.get(rarest));
+          count, chosen.length, count == 1 ? "is" : "are", rarest);
     }
-    return notes.list();
   }
 
   private String leftOut() {

@@ -24,20 +24,13 @@ record TableSamples(
         .labelled(Optional.empty());
   }
 
-  /** The same rows with the classes in the only column that the test data lack, if so. */
-  Optional<Dataset> withLabelMissingIn(TableSamples test) {
-    return ClassColumn.missingIn(test.table, table)
-        .map(column -> with(column).labelled(Optional.empty()));
-  }
-
-  /** The same rows, which are test data, with the classes in the column of the training data. */
-  Dataset withLabelOf(TableSamples train, boolean areNumbers) {
-    return with(ClassColumn.of(table, train.classes.column().map(Column::name)))
-        .labelled(Optional.of(areNumbers));
-  }
-
-  private TableSamples with(ClassColumn column) {
-    return new TableSamples(table, column, dividing, starts, length);
+  /**
+   * The same rows with the classes in another column.
+   *
+   * @param areNumbers whether a run predicts a number; empty if the values decide
+   */
+  Dataset labelled(ClassColumn column, Optional<Boolean> areNumbers) {
+    return new TableSamples(table, column, dividing, starts, length).labelled(areNumbers);
   }
 
   private Dataset labelled(Optional<Boolean> areNumbers) {
@@ -81,36 +74,12 @@ record TableSamples(
     }
   }
 
-  @Override
-  public List<String> features() {
+  List<String> features() {
     return columns().stream().map(Column::name).toList();
   }
 
-  @Override
-  public Optional<Dataset> labelledAs(DataSpec spec) {
-    boolean isKnown = spec.label().isEmpty() || table.options().label().isPresent();
-    return Optional.of(
-        (isKnown ? this : with(ClassColumn.of(table, spec.label())))
-            .labelled(Optional.of(spec.target().isPresent())));
-  }
-
-  @Override
-  public Pixels without(String column) {
+  /** The same samples, but nobody learns from a column. */
+  TableSamples without(String column) {
     return new TableSamples(table, classes, Optional.of(table.column(column)), starts, length);
-  }
-
-  @Override
-  public Pixels prepare(DataSpec spec) {
-    return TableInputs.of(this, spec.columns());
-  }
-
-  @Override
-  public List<String> doubts(DataSpec spec) {
-    return RunDoubts.of(table, spec.columns());
-  }
-
-  @Override
-  public Optional<Proposal> propose(Labels labels, int[] samples) {
-    return Optional.of(new TableReview(this, labels, samples).propose());
   }
 }

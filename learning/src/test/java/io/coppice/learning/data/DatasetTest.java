@@ -30,13 +30,13 @@ class DatasetTest {
   @Test
   void rejectsArraysThatDoNotFit() {
     assertThatThrownBy(() -> Dataset.ofBytes(SHAPE, new byte[3], new int[1]))
-        .hasMessage("1 labels need 2 bytes of images, not 3.");
+        .hasMessage("The images have 3 bytes, not 2.");
     assertThatThrownBy(() -> Dataset.ofBytes(SHAPE, new byte[2], new int[] {3}))
-        .hasMessage("Image 0 has label 3, which is not in 0 to 2.");
+        .hasMessage("label 0 is 3, which is not in 0 to 2.");
     assertThatThrownBy(() -> Dataset.ofFloats(SHAPE, new float[1][1], new int[1]))
-        .hasMessage("Image 0 has 1 values instead of 2.");
+        .hasMessageContaining("Each label needs an image");
     assertThatThrownBy(() -> Dataset.ofFloats(SHAPE, new float[1][2], new int[2]))
-        .hasMessageContaining("2 labels for 1 images");
+        .hasMessageContaining("Each label needs an image");
     assertThatThrownBy(() -> new Dataset.Shape(0, 1, 1, 1)).hasMessageContaining("at least 1");
   }
 }

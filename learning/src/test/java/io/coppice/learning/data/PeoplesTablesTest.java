@@ -48,7 +48,7 @@ class PeoplesTablesTest {
           row-number                 |          | no, yes            | a, b, c                       | Left out: Unnamed: 0 (counts the rows).
           class-is-a-feature         |          | first, second, third | survived, fare, age         | 'class' is the label, because of its name. Others with few values: survived. Choose with --label survived
           class-is-a-feature         | survived | 0, 1               | fare, age, class [first, second, third] |
-          test-without-labels        |          | 0, 1               | width, height, weight         | test.csv has no column 'target' with classes, so it is left out. A fifth of train.csv is kept
+          test-without-labels        |          | 0, 1               | width, height, weight         | test.csv has no usable labels, so it is left out. A fifth of the other data is kept
           test-without-labels        |          | 0, 1               | width, height, weight         | Left out: sample_submission.csv
           rare-class                 |          | 0, 1               | a, b                          | of class 1. Accuracy says little here; look at the recall.
           """,
