@@ -30,13 +30,6 @@ final class CellMarks {
 
   private CellMarks measured;
 
-  CellMarks() {
-    for (Notation notation : Notation.values()) {
-      proofs.put(notation, 0L);
-      decimalOrThousands.put(notation, 0L);
-    }
-  }
-
   /**
    * Adds a cell.
    *
@@ -56,18 +49,14 @@ final class CellMarks {
       }
     }
     if (mark < 0) {
-      addWhole(text.length() - start);
+      whole++;
+      hasHundreds |= text.length() - start == 3;
+      hasThousands |= text.length() - start > 3;
     } else if (text.length() - mark == 4) {
       compare(text, line);
     } else {
       proofs.merge(text.charAt(mark) == '.' ? Notation.POINT : Notation.COMMA, 1L, Long::sum);
     }
-  }
-
-  private void addWhole(int digits) {
-    whole++;
-    hasHundreds |= digits == 3;
-    hasThousands |= digits > 3;
   }
 
   private void compare(String text, long line) {
@@ -131,7 +120,7 @@ final class CellMarks {
   /** Whether most cells are numbers in this notation. */
   boolean isNumber(Notation notation) {
     long doubtful = decimalOrThousands.values().stream().mapToLong(Long::longValue).sum();
-    return cells > 0 && whole + doubtful + proofs.get(notation) >= NUMBERS * cells;
+    return cells > 0 && whole + doubtful + proofs.getOrDefault(notation, 0L) >= NUMBERS * cells;
   }
 
   /** Whether some numbers have a percent sign and others do not, so that their units may differ. */
@@ -141,7 +130,7 @@ final class CellMarks {
 
   /** Cells that only this notation can read. */
   long proofs(Notation notation) {
-    return isNumber(notation) ? proofs.get(notation) : 0;
+    return isNumber(notation) ? proofs.getOrDefault(notation, 0L) : 0;
   }
 
   /**
@@ -153,7 +142,7 @@ final class CellMarks {
       return 0;
     }
     Notation other = notation == Notation.POINT ? Notation.COMMA : Notation.POINT;
-    return decimalOrThousands.get(hasThousands ? notation : other);
+    return decimalOrThousands.getOrDefault(hasThousands ? notation : other, 0L);
   }
 
   /** The first cell with two readings. */

@@ -2,7 +2,6 @@ package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.format;
 
-import java.math.BigDecimal;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +41,7 @@ record ClassColumn(Optional<Column> column, String remark) {
           ? new ClassColumn(found, "")
           : unknown(
               "%s has no column %s for the classes; it has %s. Choose one with --label.",
-              table.file(), wanted.get(), Table.listed(table.columns()));
+              table.file(), wanted.get(), table.listed());
     }
     if (!table.pictures().isEmpty() && table.columns().size() < 2) {
       Optional<Column> other = table.columns().stream().findFirst();
@@ -200,10 +199,7 @@ record ClassColumn(Optional<Column> column, String remark) {
       return "";
     }
     int above = (int) limits.stream().filter(limit -> value >= limit).count();
-    List<String> names =
-        limits.stream()
-            .map(limit -> BigDecimal.valueOf(limit).stripTrailingZeros().toPlainString())
-            .toList();
+    List<String> names = limits.stream().map(Notation::plain).toList();
     return above == 0
         ? "below " + names.getFirst()
         : above == names.size()

@@ -52,8 +52,8 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
   private static DataSource ofFile(Path file, Optional<String> label) {
     String ending = ending(file);
     if (ending.matches(TABLES + "|" + OTHER_TABLES + "|parquet|xls")) {
-      TableOptions options = TableOptions.in(file.toAbsolutePath().getParent(), label, false);
-      return whole(() -> TableReader.read(List.of(file), options).build());
+      TableOptions options = TableOptions.in(file.toAbsolutePath().getParent(), label);
+      return whole(() -> TableReader.read(List.of(file), options, false).build());
     }
     return switch (ending) {
       case "npz" -> NumpyReader.of(NumpyArrays.in(file));
@@ -71,10 +71,10 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
     if (pictures.haveClasses()) {
       return pictures.source();
     }
-    TableOptions options = TableOptions.in(directory, label, pictures.havePictures());
+    TableOptions options = TableOptions.in(directory, label);
     Function<List<Path>, Dataset> tables =
         files -> {
-          Table table = TableReader.read(files, options);
+          Table table = TableReader.read(files, options, pictures.havePictures());
           if (pictures.havePictures()) {
             PictureTable.find(table, pictures);
           }
@@ -200,14 +200,8 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
   }
 
   static List<Path> named(List<Path> entries, String words) {
-    return entries.stream()
-        .filter(
-            entry ->
-                entry
-                    .getFileName()
-                    .toString()
-                    .matches("(?i)(.*[-_. ])?(" + words + ")([-_. 0-9].*)?"))
-        .toList();
+    String form = "(?i)(.*[-_. ])?(" + words + ")([-_. 0-9].*)?";
+    return entries.stream().filter(entry -> entry.getFileName().toString().matches(form)).toList();
   }
 
   private static List<Path> ending(List<Path> files, String endings) {

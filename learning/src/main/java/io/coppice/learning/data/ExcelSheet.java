@@ -77,23 +77,20 @@ record ExcelSheet(Path file, String name) implements Lines {
     return book.findSheet(name)
         .orElseThrow()
         .openStream()
-        .map(
-            row ->
-                new Line(
-                    row.getRowNum(),
-                    IntStream.range(0, width(row))
-                        .mapToObj(c -> row.getOptionalCell(c).map(ExcelSheet::text).orElse(""))
-                        .toList()))
+        .map(this::line)
         .filter(line -> line.width() > 0)
         .onClose(() -> Lines.close(book));
   }
 
-  private int width(Row row) {
+  private Line line(Row row) {
     if (row.getCellCount() > MOST_COLUMNS) {
       throw new DataFormatException(
           "%s:%d has more columns than Excel allows, %d.", file, row.getRowNum(), MOST_COLUMNS);
     }
-    return row.getCellCount();
+    Stream<Optional<Cell>> cells =
+        IntStream.range(0, row.getCellCount()).mapToObj(row::getOptionalCell);
+    return new Line(
+        row.getRowNum(), cells.map(cell -> cell.map(ExcelSheet::text).orElse("")).toList());
   }
 
   private static String text(Cell cell) {
@@ -109,9 +106,7 @@ record ExcelSheet(Path file, String name) implements Lines {
   /** Excel's numbers are doubles. A file may claim others, such as one with a billion zeros. */
   private static String plain(BigDecimal number) {
     double value = number.doubleValue();
-    return Double.isInfinite(value)
-        ? String.valueOf(value)
-        : BigDecimal.valueOf(value).stripTrailingZeros().toPlainString();
+    return Double.isInfinite(value) ? String.valueOf(value) : Notation.plain(value);
   }
 
   private static boolean isDate(Cell cell) {

@@ -32,20 +32,19 @@ record JsonRows(Path file, List<String> keys) implements Lines {
 
   static JsonRows open(Path file) throws IOException {
     Set<String> keys = new LinkedHashSet<>();
-    int[] count = {0};
-    boolean[] hasGroups = {false};
+    int count = 0;
+    boolean hasGroups = false;
     try (Stream<ObjectNode> rows = rows(file)) {
-      rows.forEach(
-          row -> {
-            count[0]++;
-            hasGroups[0] |= row.valueStream().anyMatch(JsonNode::isContainerNode);
-            keys.addAll(flat(row).keySet());
-            if (keys.size() > MOST_KEYS) {
-              throw new DataFormatException("%s has more than %,d keys.", file, MOST_KEYS);
-            }
-          });
+      for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
+        count++;
+        hasGroups |= row.valueStream().anyMatch(JsonNode::isContainerNode);
+        keys.addAll(flat("", row).keySet());
+        if (keys.size() > MOST_KEYS) {
+          throw new DataFormatException("%s has more than %,d keys.", file, MOST_KEYS);
+        }
+      }
     }
-    if (count[0] == 1 && hasGroups[0]) {
+    if (count == 1 && hasGroups) {
       throw new DataFormatException(
           "%s holds a single object; it must hold a list with an object for each row.", file);
     }
@@ -53,22 +52,15 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   }
 
   /** The values of a row. Those of an object in it are called {@code user.age}. */
-  private static Map<String, JsonNode> flat(ObjectNode row) {
+  private static Map<String, JsonNode> flat(String start, ObjectNode row) {
     Map<String, JsonNode> values = new LinkedHashMap<>();
-    addTo(values, "", row);
+    for (Map.Entry<String, JsonNode> field : row.properties()) {
+      String key = start + field.getKey();
+      JsonNode value = field.getValue();
+      values.putAll(
+          value instanceof ObjectNode inner ? flat(key + ".", inner) : Map.of(key, value));
+    }
     return values;
-  }
-
-  private static void addTo(Map<String, JsonNode> values, String start, ObjectNode node) {
-    node.properties()
-        .forEach(
-            field -> {
-              if (field.getValue() instanceof ObjectNode inner) {
-                addTo(values, start + field.getKey() + ".", inner);
-              } else {
-                values.put(start + field.getKey(), field.getValue());
-              }
-            });
   }
 
   private static Stream<ObjectNode> rows(Path file) throws IOException {
@@ -103,7 +95,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   }
 
   private List<String> cells(ObjectNode row) {
-    Map<String, JsonNode> values = flat(row);
+    Map<String, JsonNode> values = flat("", row);
     return keys.stream()
         .map(key -> values.getOrDefault(key, NullNode.instance))
         .map(value -> value.isNull() ? "" : value.isArray() ? value.toString() : value.asText())

@@ -41,6 +41,14 @@ enum Notation {
                 + UNIT);
   }
 
+  /** A number as the name of a class or category: 3.0 is 3. */
+  static String text(Number number) {
+    double value = number.doubleValue();
+    return value == Math.rint(value) && Math.abs(value) < 1e15
+        ? String.valueOf((long) value)
+        : number.toString();
+  }
+
   /** A finite number without an exponent or zeros at its end. */
   static String plain(Number number) {
     return new BigDecimal(number.toString()).stripTrailingZeros().toPlainString();

@@ -60,7 +60,7 @@ final class ParquetReader {
      *
      * @throws DataFormatException if there are more or fewer than in other rows
      */
-    void addTo(List<Object> row, RowReader rows) {
+    void addTo(List<Object> row, RowReader rows, String place) {
       int before = row.size();
       Object value = position < 0 ? null : rows.getValue(position);
       if (value == null) {
@@ -71,8 +71,8 @@ final class ParquetReader {
       int count = row.size() - before;
       if (count != names.size()) {
         throw new DataFormatException(
-            "%s has %d values, but %d before. If no run needs it, write 'ignore: [%s]' in %s.",
-            node.name(), count, names.size(), node.name(), TableOptions.FILE);
+            "%s: %s has %d values, but %d before. If no run needs it, write 'ignore: [%s]' in %s.",
+            place, node.name(), count, names.size(), node.name(), TableOptions.FILE);
       }
       if (value instanceof Number number
           && number.longValue() >= 0
@@ -225,29 +225,25 @@ final class ParquetReader {
   private static void read(
       Path file, RowReader rows, Optional<String> picture, List<Source> sources, Table table) {
     List<String> names = sources.stream().flatMap(source -> source.names.stream()).toList();
-    Table.Rows target = table.begin(file, file + ": row ", names);
+    table.begin(file, file + ": row ", names);
     List<Object> cells = new ArrayList<>();
     for (int row = 1; rows.hasNext(); row++) {
       rows.next();
       cells.clear();
+      String place = file + ": row " + row;
       for (Source source : sources) {
-        try {
-          source.addTo(cells, rows);
-        } catch (DataFormatException e) {
-          throw new DataFormatException(e, "%s: row %d: %s", file, row, e.getMessage());
-        }
+        source.addTo(cells, rows, place);
       }
       for (int c = 0; c < cells.size(); c++) {
-        target.cell(c, cells.get(c));
+        table.add(c, cells.get(c));
       }
       if (picture.isPresent()) {
         byte[] bytes = bytes(rows.getValue(picture.get()));
-        target.picture(
-            new PictureFile(file + ": row " + row, () -> new ByteArrayInputStream(bytes)));
+
+        table.pictures().add(new PictureFile(place, () -> new ByteArrayInputStream(bytes)));
       }
-      target.endRow(row);
+      table.endRow(row);
     }
-    target.end();
   }
 
   /** The file in a cell; empty if there is none. */

@@ -1,7 +1,5 @@
 package io.coppice.learning.data;
 
-import java.math.BigDecimal;
-import java.math.MathContext;
 import java.util.Arrays;
 import java.util.List;
 
@@ -15,7 +13,6 @@ final class RunDoubts {
   private static final double FAR = 6;
 
   private static final double MANY_UNKNOWN = 0.05;
-  private static final MathContext DIGITS = new MathContext(3);
 
   private RunDoubts() {}
 
@@ -59,6 +56,6 @@ final class RunDoubts {
   }
 
   private static String rounded(double number) {
-    return new BigDecimal(number).round(DIGITS).stripTrailingZeros().toPlainString();
+    return Notation.plain(Moments.rounded(number, 3));
   }
 }

@@ -1,22 +1,22 @@
 package io.coppice.learning.data;
 
-import java.io.FilterReader;
 import java.io.IOException;
 import java.io.Reader;
 
 /** Text whose cells are separated by any number of blanks and tabs, with a single blank instead. */
-final class SingleBlanks extends FilterReader {
+final class SingleBlanks extends Reader {
+
+  private final Reader in;
 
   private char last = '\n';
 
   SingleBlanks(Reader in) {
-    super(in);
+    this.in = in;
   }
 
   @Override
-  public int read() throws IOException {
-    char[] one = new char[1];
-    return read(one, 0, 1) < 0 ? -1 : one[0];
+  public void close() throws IOException {
+    in.close();
   }
 
   @Override

@@ -29,11 +29,13 @@ final class Table {
    * A file.
    *
    * @param place start of a message about a row, which its number follows
-   * @param end rows of the table up to the end of this file
+   * @param start its first row in the table
    */
-  private record Part(Path file, String place, int end) {}
+  private record Part(Path file, String place, int start) {}
 
   private final TableOptions options;
+  private final Gaps gaps;
+  private final boolean mayNamePictures;
   private final Map<String, Column> columns = new LinkedHashMap<>();
   private final List<Part> parts = new ArrayList<>();
   private final Notes notes = new Notes();
@@ -45,6 +47,9 @@ final class Table {
   private long[] lines = new long[1024];
 
   private int rows;
+
+  /** The columns of the current file, by position. */
+  private final List<Column> targets = new ArrayList<>();
 
   /** Rows of the files that are no rows of this table, by position from 0. */
   private final BitSet leftOut = new BitSet();
@@ -58,7 +63,9 @@ final class Table {
   /** Columns that the files mark as classes. */
   private final Set<String> marked = new HashSet<>();
 
-  Table(TableOptions options) {
+  Table(TableOptions options, boolean mayNamePictures) {
+    this.mayNamePictures = mayNamePictures;
+    this.gaps = Gaps.with(options.gaps());
     this.options = options;
   }
 
@@ -95,12 +102,8 @@ final class Table {
   }
 
   Optional<Column> find(String name) {
-    return Optional.ofNullable(columns.get(name))
-        .or(
-            () ->
-                columns.values().stream()
-                    .filter(column -> column.name().equalsIgnoreCase(name))
-                    .findFirst());
+    Stream<String> alike = columns.keySet().stream().filter(name::equalsIgnoreCase);
+    return Optional.ofNullable(columns.get(name)).or(() -> alike.findFirst().map(columns::get));
   }
 
   /**
@@ -109,11 +112,10 @@ final class Table {
    * @throws DataFormatException if there is none
    */
   Column column(String name) {
-    return find(name)
-        .orElseThrow(
-            () ->
-                new DataFormatException(
-                    "%s has no column %s; it has %s.", file(), name, listed(columns())));
+    if (find(name).isEmpty()) {
+      throw new DataFormatException("%s has no column %s; it has %s.", file(), name, listed());
+    }
+    return find(name).get();
   }
 
   /** The word that a column has in the sample that ends with this row. */
@@ -132,8 +134,8 @@ final class Table {
   }
 
   /** Names of columns for a message. */
-  static String listed(List<Column> columns) {
-    return DataSpec.listed(columns.stream().map(Column::name).toList());
+  String listed() {
+    return DataSpec.listed(List.copyOf(columns.keySet()));
   }
 
   int rows() {
@@ -151,7 +153,7 @@ final class Table {
 
   /** Where a row comes from, as the start of a message. */
   String place(int row) {
-    Part part = parts.stream().filter(p -> row < p.end()).findFirst().orElseThrow();
+    Part part = parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
     return part.place() + lines[row] + ": ";
   }
 
@@ -162,23 +164,18 @@ final class Table {
    * @param header names of all columns, in the order of the cells; empty for those without a name
    * @throws DataFormatException if there are other columns than in the first file
    */
-  Rows begin(Path file, String place, List<String> header) {
-    // Pandas writes the index of its rows as a first column without a name.
-    List<String> known =
-        header.stream()
-            .map(
-                name ->
-                    find(name)
-                        .map(Column::name)
-                        .filter(own -> own.equals(name) || !header.contains(own))
-                        .orElse(name))
-            .toList();
-    List<String> names =
-        known.stream().filter(name -> !name.isEmpty() && !options.ignore().contains(name)).toList();
-    List<Column> targets = new ArrayList<>();
-    for (String name : known) {
-      String title = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
-      targets.add(all.computeIfAbsent(title, this::newColumn));
+  void begin(Path file, String place, List<String> header) {
+    List<String> names = new ArrayList<>();
+    targets.clear();
+    for (String title : header) {
+      String name =
+          find(title).map(Column::name).filter(own -> !header.contains(own)).orElse(title);
+      // Pandas writes the index of its rows as a first column without a name.
+      String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
+      targets.add(all.computeIfAbsent(key, this::newColumn));
+      if (!name.isEmpty() && !options.ignore().contains(name)) {
+        names.add(name);
+      }
     }
     if (parts.isEmpty()) {
       names.forEach(name -> columns.put(name, all.get(name)));
@@ -197,12 +194,12 @@ final class Table {
           "%s: Left out: %s without a name.",
           file, nameless == 1 ? "a column" : nameless + " columns");
     }
-    return new Rows(file, place, targets);
+    parts.add(new Part(file, place, rows));
   }
 
   private Column newColumn(String name) {
     boolean isChosen = options.together().equals(Optional.of(name));
-    Column column = new Column(name, options.mayNamePictures() || isChosen || Role.mayName(name));
+    Column column = new Column(name, mayNamePictures || isChosen || Role.mayName(name));
     if (isChosen || options.keep().contains(name)) {
       column.setRole(isChosen ? Role.TOGETHER : Role.VALUES);
     }
@@ -224,79 +221,47 @@ final class Table {
     }
   }
 
-  /** Takes the rows of one file. */
-  final class Rows {
-    private final Path file;
-    private final String place;
-
-    /** By position in the file. */
-    private final List<Column> targets;
-
-    private Rows(Path file, String place, List<Column> targets) {
-      this.file = file;
-      this.place = place;
-      this.targets = targets;
-    }
-
-    /** Adds a cell that has a type. */
-    void cell(int position, Object cell) {
-      switch (cell) {
-        case null -> cell(position, "", Float.NaN);
-        case Number number -> cell(position, text(number), number.floatValue());
-        // As Pandas writes it, in case that another partner has a text file.
-        case Boolean flag -> cell(position, flag ? "True" : "False", flag ? 1 : 0);
-        default -> {
-          String text = cell.toString().strip();
-          cell(position, text, Notation.POINT.number(text));
-        }
+  /** Adds a cell that has a type. */
+  void add(int position, Object cell) {
+    switch (cell) {
+      case null -> add(position, "", Float.NaN);
+      case Number number -> add(position, Notation.text(number), number.floatValue());
+      // As Pandas writes it, in case that another partner has a text file.
+      case Boolean flag -> add(position, flag ? "True" : "False", flag ? 1 : 0);
+      default -> {
+        String text = cell.toString().strip();
+        add(position, text, Notation.POINT.number(text));
       }
     }
+  }
 
-    private static String text(Number number) {
-      double value = number.doubleValue();
-      return value == Math.rint(value) && Math.abs(value) < 1e15
-          ? String.valueOf((long) value)
-          : number.toString();
-    }
+  /**
+   * Adds a cell of text.
+   *
+   * @param number what the text means; NaN if it is no number
+   */
+  void add(int position, String text, float number) {
+    Column target = targets.get(position);
+    boolean isGap = gaps.contain(text, number);
+    target.add(isGap ? "" : text, isGap || Float.isInfinite(number) ? Float.NaN : number);
+  }
 
-    /**
-     * Adds a cell of text.
-     *
-     * @param number what the text means; NaN if it is no number
-     */
-    void cell(int position, String text, float number) {
-      Column target = targets.get(position);
-      boolean isGap = options.gaps().contain(text, number);
-      target.add(isGap ? "" : text, isGap || Float.isInfinite(number) ? Float.NaN : number);
+  /**
+   * Ends a row.
+   *
+   * @param line its number in the file
+   */
+  void endRow(long line) {
+    if (rows == lines.length) {
+      lines = Arrays.copyOf(lines, rows * 2);
     }
+    lines[rows++] = line;
+    position++;
+  }
 
-    /** Adds the row's picture. */
-    void picture(PictureFile picture) {
-      pictures.add(picture);
-    }
-
-    /**
-     * Ends a row.
-     *
-     * @param line its number in the file
-     */
-    void endRow(long line) {
-      if (rows == lines.length) {
-        lines = Arrays.copyOf(lines, rows * 2);
-      }
-      lines[rows++] = line;
-      position++;
-    }
-
-    /** Counts a line without data. */
-    void leaveOut() {
-      leftOut.set(position++);
-    }
-
-    /** Ends the file. */
-    void end() {
-      parts.add(new Part(file, place, rows));
-    }
+  /** Counts a line without data. */
+  void leaveOut() {
+    leftOut.set(position++);
   }
 
   /** Takes a column that is no feature out of the table. */
@@ -318,12 +283,11 @@ final class Table {
       return PictureTable.read(this);
     }
     IntStream.Builder starts = IntStream.builder();
-    int from = 0;
-    for (Part part : parts) {
-      for (int start = from; start + options.window() <= part.end(); start += options.stride()) {
-        starts.add(start);
+    for (int p = 0; p < parts.size(); p++) {
+      int end = p + 1 < parts.size() ? parts.get(p + 1).start() : rows;
+      for (int row = parts.get(p).start(); row + options.window() <= end; row += options.stride()) {
+        starts.add(row);
       }
-      from = part.end();
     }
     int[] samples = starts.build().toArray();
     if (samples.length == 0 || columns.isEmpty()) {

@@ -26,24 +26,18 @@ record TableInputs(
     List<Column> columns = new ArrayList<>();
     List<int[]> inputs = new ArrayList<>();
     for (Feature feature : features) {
-      Column column =
-          table
-              .find(feature.name())
-              .orElseThrow(
-                  () ->
-                      new DataFormatException(
-                          "%s has no column %s, which the run needs. It has %s.",
-                          table.file(), feature.name(), DataSpec.listed(samples.features())));
+      if (table.find(feature.name()).isEmpty()) {
+        throw new DataFormatException(
+            "%s has no column %s, which the run needs. It has %s.",
+            table.file(), feature.name(), DataSpec.listed(samples.features()));
+      }
+      Column column = table.column(feature.name());
       if (samples.dividing().equals(Optional.of(column))) {
         throw new DataFormatException(
             "The run learns from %s, so it cannot divide the data.", column.name());
       }
       columns.add(column);
-      inputs.add(
-          switch (feature) {
-            case Feature.Number _ -> new int[0];
-            case Feature.Category category -> inputs(category, column, table);
-          });
+      inputs.add(feature instanceof Feature.Category words ? inputs(words, column, table) : null);
     }
     return new TableInputs(features, columns, inputs, samples.starts(), samples.length());
   }
@@ -66,17 +60,12 @@ record TableInputs(
     for (int f = 0; f < wanted.size(); f++) {
       Column column = columns.get(f);
       int count = wanted.get(f).inputs() * length;
-      switch (wanted.get(f)) {
-        case Feature.Number number -> {
-          for (int i = 0; i < length; i++) {
-            target[to + i] = number.input(column.number(starts[sample] + i));
-          }
-        }
-        case Feature.Category _ -> {
-          Arrays.fill(target, to, to + count, 0);
-          for (int i = 0; i < length; i++) {
-            target[to + inputs.get(f)[column.word(starts[sample] + i)] * length + i] = 1;
-          }
+      Arrays.fill(target, to, to + count, 0);
+      for (int i = 0; i < length; i++) {
+        if (wanted.get(f) instanceof Feature.Number number) {
+          target[to + i] = number.input(column.number(starts[sample] + i));
+        } else {
+          target[to + inputs.get(f)[column.word(starts[sample] + i)] * length + i] = 1;
         }
       }
       to += count;

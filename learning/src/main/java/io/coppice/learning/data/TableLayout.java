@@ -4,7 +4,6 @@ import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.Lines.Line;
 import java.io.IOException;
-import java.math.BigDecimal;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -84,12 +83,8 @@ record TableLayout(
       }
       Map<Integer, Integer> counts = new TreeMap<>(Comparator.reverseOrder());
       lines.forEach(line -> counts.merge(line.cells().size(), 1, Integer::sum));
-      int count = counts.values().stream().max(Comparator.naturalOrder()).orElse(0);
-      int most =
-          counts.keySet().stream()
-              .filter(cells -> counts.get(cells) == count)
-              .findFirst()
-              .orElse(0);
+      int most = counts.keySet().stream().max(Comparator.comparing(counts::get)).orElse(0);
+      int count = counts.getOrDefault(most, 0);
       int width =
           lines.stream()
               .filter(line -> line.cells().size() == most)
@@ -132,7 +127,7 @@ record TableLayout(
 
   private static Sample sample(TextFile file, TableOptions options) throws IOException {
     if (options.separator().isPresent()) {
-      return Sample.of(file.lines(options.separator().get()));
+      return Sample.of(file.lines(options.separator().get().charAt(0)));
     }
     Sample whole = Sample.of(file.lines(NONE));
     if (!whole.lines().isEmpty()) {
@@ -169,6 +164,7 @@ record TableLayout(
 
     private final TableOptions options;
     private final Notes notes;
+    private final Gaps gaps;
 
     /** The first line that is as wide as the table: the names of the columns, or data. */
     private final int top;
@@ -186,6 +182,7 @@ record TableLayout(
       this.width = sample.width();
       this.options = options;
       this.notes = notes;
+      this.gaps = Gaps.with(options.gaps());
       if (lines.isEmpty()) {
         throw new DataFormatException("%s is empty; its first line must name the columns.", file);
       }
@@ -206,7 +203,7 @@ record TableLayout(
       List<Long> repeated = readAll();
       units = Arrays.stream(marks).map(CellMarks::unit).toList();
       Arrays.setAll(marks, c -> marks[c].withoutUnit());
-      notation = options.decimal().or(source::notation).orElseGet(this::findNotation);
+      notation = options.notation().or(source::notation).orElseGet(this::findNotation);
       boolean isNamed = options.header().orElseGet(() -> !isData());
       int named = isNamed && hasMoreNames(top + 1) ? top + 1 : top;
       List<String> names = isNamed ? names(named) : namesAbove();
@@ -261,7 +258,7 @@ record TableLayout(
           int cells = Math.min(line.cells().size(), width);
           for (int c = 0; c < cells; c++) {
             String text = line.cell(c);
-            if (!options.gaps().contain(text, Float.NaN) && !Gaps.isNoNumber(text)) {
+            if (!gaps.contain(text, Float.NaN) && !Gaps.isNoNumber(text)) {
               marks[c].add(text, line.number());
               isRepeated[c] = isRepeated[c] || !isSame && text.equals(first.cell(c));
             }
@@ -309,7 +306,7 @@ record TableLayout(
       for (int c = 0; c < marks.length; c++) {
         String text = lines.get(line).cell(c);
         float number = notation.number(CellMarks.withoutUnit(text, units.get(c)));
-        if (marks[c].isNumber(notation) && !options.gaps().contain(text, number)) {
+        if (marks[c].isNumber(notation) && !gaps.contain(text, number)) {
           if (!Float.isNaN(number)) {
             numbers.add(number);
           } else if (!Gaps.isNoNumber(text)) {
@@ -399,13 +396,9 @@ record TableLayout(
           doubt.line(),
           lines.get(top).cell(column),
           doubt.text(),
-          plain(Notation.POINT.number(doubt.text())),
-          plain(Notation.COMMA.number(doubt.text())),
+          Notation.plain(Notation.POINT.number(doubt.text())),
+          Notation.plain(Notation.COMMA.number(doubt.text())),
           file.resolveSibling(TableOptions.FILE));
-    }
-
-    private static String plain(float number) {
-      return new BigDecimal(String.valueOf(number)).stripTrailingZeros().toPlainString();
     }
 
     private List<String> names(int line) {

@@ -1,10 +1,13 @@
 package io.coppice.learning.data;
 
+import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.format;
 
 import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.Charset;
@@ -34,41 +37,56 @@ import org.yaml.snakeyaml.error.YAMLException;
  * @param separator between cells
  * @param decimal the decimal mark
  * @param header whether the first line names the columns
- * @param mayNamePictures whether there are pictures beside the tables
  */
 record TableOptions(
     Optional<String> label,
     List<String> ignore,
     Optional<String> together,
     List<String> keep,
-    int window,
-    int stride,
-    Gaps gaps,
+    Integer window,
+    Integer stride,
+    List<String> gaps,
     List<Double> ranges,
-    Optional<Charset> encoding,
-    Optional<Character> separator,
-    Optional<Notation> decimal,
-    Optional<Boolean> header,
-    boolean mayNamePictures) {
+    Optional<String> encoding,
+    Optional<String> separator,
+    Optional<String> decimal,
+    Optional<Boolean> header) {
 
   static final String FILE = "data.yaml";
 
-  private static final ObjectMapper MAPPER = new ObjectMapper();
+  private static final ObjectMapper MAPPER = new ObjectMapper().registerModule(new Jdk8Module());
 
-  /** What the file may hold. All keys are optional. */
-  private record Entries(
-      String label,
-      List<String> ignore,
-      String together,
-      List<String> keep,
-      Integer window,
-      Integer stride,
-      List<String> gaps,
-      List<Double> ranges,
-      String encoding,
-      String separator,
-      String decimal,
-      Boolean header) {}
+  /** Jackson passes null for keys that the file lacks. */
+  TableOptions {
+    ignore = all(ignore);
+    keep = all(keep);
+    gaps = all(gaps);
+    ranges = all(ranges);
+    window = Objects.requireNonNullElse(window, 1);
+    stride = Objects.requireNonNullElse(stride, window);
+    separator = separator.map(mark -> mark.equals("tab") ? "\t" : mark);
+    checkArgument(window >= 1 && stride >= 1, "window and stride must be at least 1.");
+    checkArgument(
+        ranges.equals(ranges.stream().sorted().distinct().toList()),
+        "ranges must be in ascending order.");
+    checkArgument(
+        separator.orElse(",").length() == 1,
+        "separator must be a single character or the word tab.");
+    checkArgument(decimal.orElse(".").matches("[.,]"), "decimal must be \".\" or \",\".");
+    String charset = encoding.orElse("UTF-8");
+    checkArgument(
+        Charset.forName(charset, null) != null,
+        "There is no encoding %s. Write UTF-8, Windows-1252 or UTF-16.",
+        charset);
+  }
+
+  private static <T> List<T> all(List<T> items) {
+    return items == null ? List.of() : items.stream().filter(Objects::nonNull).toList();
+  }
+
+  Optional<Notation> notation() {
+    return decimal.map(mark -> mark.equals(".") ? Notation.POINT : Notation.COMMA);
+  }
 
   /**
    * Reads the options in a directory; the defaults if there are none.
@@ -76,81 +94,31 @@ record TableOptions(
    * @param label a column with the classes that somebody has chosen; it counts more
    * @throws DataFormatException if the file is malformed
    */
-  static TableOptions in(Path directory, Optional<String> label, boolean mayNamePictures) {
+  static TableOptions in(Path directory, Optional<String> label) {
     Path file = directory.resolve(FILE);
-    Entries entries =
-        Files.exists(file) ? read(file) : MAPPER.convertValue(Map.of(), Entries.class);
-    int window = Objects.requireNonNullElse(entries.window, 1);
-    int stride = Objects.requireNonNullElse(entries.stride, window);
-    check(window >= 1 && stride >= 1, file, "window and stride must be at least 1");
-    List<Double> ranges = all(entries.ranges);
-    check(
-        ranges.equals(ranges.stream().sorted().distinct().toList()),
-        file,
-        "ranges must be in ascending order");
-    return new TableOptions(
-        label.or(() -> Optional.ofNullable(entries.label)),
-        all(entries.ignore),
-        Optional.ofNullable(entries.together),
-        all(entries.keep),
-        window,
-        stride,
-        Gaps.with(all(entries.gaps)),
-        ranges,
-        Optional.ofNullable(entries.encoding).map(name -> charset(name, file)),
-        Optional.ofNullable(entries.separator).map(mark -> separator(mark, file)),
-        Optional.ofNullable(entries.decimal).map(mark -> notation(mark, file)),
-        Optional.ofNullable(entries.header),
-        mayNamePictures);
-  }
-
-  private static <T> List<T> all(List<T> items) {
-    return items == null ? List.of() : items;
-  }
-
-  private static void check(boolean isRight, Path file, String rule) {
-    if (!isRight) {
-      throw new DataFormatException("%s: %s.", file, rule);
-    }
-  }
-
-  private static Charset charset(String name, Path file) {
-    try {
-      return Charset.forName(name);
-    } catch (IllegalArgumentException e) {
-      throw new DataFormatException(
-          e, "%s: There is no encoding %s. Write UTF-8, Windows-1252 or UTF-16.", file, name);
-    }
-  }
-
-  private static char separator(String mark, Path file) {
-    String character = mark.equals("tab") ? "\t" : mark;
-    check(character.length() == 1, file, "separator must be a single character or the word tab");
-    return character.charAt(0);
-  }
-
-  private static Notation notation(String mark, Path file) {
-    check(mark.matches("[.,]"), file, "decimal must be \".\" or \",\"");
-    return mark.equals(".") ? Notation.POINT : Notation.COMMA;
-  }
-
-  private static Entries read(Path file) {
-    try (InputStream in = Files.newInputStream(file)) {
+    try (InputStream in =
+        Files.exists(file) ? Files.newInputStream(file) : InputStream.nullInputStream()) {
       Object content = new Yaml(new SafeConstructor(PlainYaml.options())).load(in);
-      return MAPPER.convertValue(content == null ? Map.of() : content, Entries.class);
+      ObjectNode entries =
+          MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
+      label.ifPresent(name -> entries.put("label", name));
+      return MAPPER.treeToValue(entries, TableOptions.class);
+    } catch (JsonMappingException e) {
+      throw new DataFormatException(e, "%s: %s", file, problem(e));
     } catch (YAMLException e) {
       throw new DataFormatException(
           e, "%s cannot be read as YAML: %s.", file, PlainYaml.problem(e));
     } catch (IOException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     } catch (IllegalArgumentException e) {
-      throw e.getCause() instanceof JsonMappingException wrong && !wrong.getPath().isEmpty()
-          ? new DataFormatException(e, "%s: %s", file, problem(wrong))
-          : new DataFormatException(e, "%s must hold options, such as 'label: species'.", file);
+      throw new DataFormatException(e, "%s must hold options, such as 'label: species'.", file);
     }
   }
 
   private static String problem(JsonMappingException wrong) {
+    if (wrong.getPath().isEmpty()) { // from the constructor
+      return wrong.getCause().getMessage();
+    }
     String key = wrong.getPath().getFirst().getFieldName();
     return wrong instanceof UnrecognizedPropertyException
         ? format(

@@ -4,6 +4,7 @@ import de.siegmar.fastcsv.reader.CsvParseException;
 import io.coppice.learning.data.Lines.Line;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -21,8 +22,8 @@ final class TableReader {
    *
    * @throws DataFormatException naming file, row and column of the mistake
    */
-  static Table read(List<Path> files, TableOptions options) {
-    Table table = new Table(options);
+  static Table read(List<Path> files, TableOptions options, boolean mayNamePictures) {
+    Table table = new Table(options, mayNamePictures);
     for (Path file : files) {
       if (file.toString().matches("(?i).*\\.parquet")) {
         ParquetReader.read(file, options, table);
@@ -36,11 +37,11 @@ final class TableReader {
   private static void read(Path file, TableOptions options, Table table) {
     try {
       TableLayout layout = layout(file, options, table.notes());
-      Table.Rows rows = table.begin(file, file + ":", layout.header());
+      table.begin(file, file + ":", layout.header());
       try (Stream<Line> lines = layout.lines().read()) {
-        lines.skip(layout.skipped()).forEach(line -> row(line, layout, rows));
+        lines.skip(layout.skipped()).forEach(line -> row(line, layout, table));
       }
-      rows.end();
+
     } catch (CsvParseException e) {
       throw new DataFormatException(e, file + ": " + sentence(e));
     } catch (UncheckedIOException e) {
@@ -57,7 +58,8 @@ final class TableReader {
     }
     return ExcelSheet.isOne(file)
         ? TableLayout.of(ExcelSheet.first(file, notes), options, notes)
-        : TableLayout.of(TextFile.open(file, options.encoding()), options, notes);
+        : TableLayout.of(
+            TextFile.open(file, options.encoding().map(Charset::forName)), options, notes);
   }
 
   private static String sentence(Throwable e) {
@@ -65,15 +67,15 @@ final class TableReader {
     return cause.getMessage() + (cause.getMessage().endsWith(".") ? "" : ".");
   }
 
-  private static void row(Line line, TableLayout layout, Table.Rows rows) {
+  private static void row(Line line, TableLayout layout, Table table) {
     if (line.width() == 0 || layout.noRows().contains(line.number())) {
-      rows.leaveOut();
+      table.leaveOut();
       return;
     }
     for (int c = 0; c < layout.header().size(); c++) {
       String text = line.cell(c);
-      rows.cell(c, text, layout.number(c, text));
+      table.add(c, text, layout.number(c, text));
     }
-    rows.endRow(line.number());
+    table.endRow(line.number());
   }
 }

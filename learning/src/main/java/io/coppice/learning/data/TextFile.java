@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.Reader;
+import java.io.Writer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -46,25 +47,22 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
     if (given.isPresent()) {
       return new TextFile(path, given.get(), false);
     }
-    byte[] start;
+    String start;
     try (InputStream in = DataFiles.open(path)) {
-      start = in.readNBytes(START);
+      start = new String(in.readNBytes(START), StandardCharsets.ISO_8859_1);
     }
-    if (startsWith(start, 0xd0, 0xcf)) {
+    if (start.startsWith("\u00d0\u00cf")) {
       throw new DataFormatException(
           path + " is from an old version of Excel. Save it as .xlsx or .csv.");
     }
-    if (new String(start, StandardCharsets.ISO_8859_1).matches("(?is)\\s*<(!doctype|html).*")) {
+    if (start.matches("(?is)\\s*<(!doctype|html).*")) {
       throw new DataFormatException(
           path + " is a web page, not a table. Download the file that the page shows.");
     }
-    if (startsWith(start, 0xff, 0xfe)) {
-      return new TextFile(path, StandardCharsets.UTF_16LE, false);
+    if (start.startsWith("\u00ff\u00fe") || start.startsWith("\u00fe\u00ff")) {
+      return new TextFile(path, StandardCharsets.UTF_16, false);
     }
-    if (startsWith(start, 0xfe, 0xff)) {
-      return new TextFile(path, StandardCharsets.UTF_16BE, false);
-    }
-    boolean hasZeros = new String(start, StandardCharsets.ISO_8859_1).indexOf(0) >= 0;
+    boolean hasZeros = start.indexOf(0) >= 0;
     if (isUtf8(path) && !hasZeros) {
       return new TextFile(path, StandardCharsets.UTF_8, false);
     }
@@ -98,17 +96,11 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
     return 4 * inWords <= letters;
   }
 
-  private static boolean startsWith(byte[] start, int first, int second) {
-    return start.length >= 2 && (start[0] & 0xff) == first && (start[1] & 0xff) == second;
-  }
-
   private static boolean isUtf8(Path path) throws IOException {
-    char[] buffer = new char[BUFFER];
+
     try (Reader text =
         new InputStreamReader(DataFiles.open(path), StandardCharsets.UTF_8.newDecoder())) {
-      while (text.read(buffer) >= 0) {
-        // only decodes
-      }
+      text.transferTo(Writer.nullWriter());
       return true;
     } catch (CharacterCodingException e) {
       return false;
