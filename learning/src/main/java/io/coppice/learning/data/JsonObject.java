@@ -10,9 +10,11 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * A JSON object from a user. Every access checks its field; errors say in one sentence what is
@@ -34,6 +36,9 @@ public final class JsonObject {
   private final String where;
 
   private JsonObject(JsonNode node, String where) {
+    if (!node.isObject()) {
+      throw new DataFormatException(where + " must be a JSON object.");
+    }
     this.node = node;
     this.where = where;
   }
@@ -59,17 +64,10 @@ public final class JsonObject {
    */
   public static JsonObject read(InputStream in, String where) {
     try {
-      return of(MAPPER.readTree(in), where);
+      return new JsonObject(MAPPER.readTree(in), where);
     } catch (IOException e) {
       throw DataFormatException.unreadable(where, e);
     }
-  }
-
-  private static JsonObject of(JsonNode node, String where) {
-    if (!node.isObject()) {
-      throw new DataFormatException(where + " must be a JSON object.");
-    }
-    return new JsonObject(node, where);
   }
 
   /** What the user calls the object; every message starts with it. */
@@ -99,12 +97,7 @@ public final class JsonObject {
 
   /** A list of numbers, each finite and at least 0. */
   public double[] nonNegatives(String field) {
-    JsonNode list = required(field, JsonNode::isArray, "a list of numbers");
-    double[] values = new double[list.size()];
-    for (int i = 0; i < values.length; i++) {
-      values[i] = checkNonNegative(list.get(i), field + "[" + i + "]");
-    }
-    return values;
+    return items(field, "numbers", this::checkNonNegative).mapToDouble(x -> x).toArray();
   }
 
   private double checkNonNegative(JsonNode number, String field) {
@@ -134,12 +127,15 @@ public final class JsonObject {
 
   /** A list of objects. */
   public List<JsonObject> objects(String field) {
-    JsonNode list = required(field, JsonNode::isArray, "a list of objects");
-    List<JsonObject> objects = new ArrayList<>();
-    for (int i = 0; i < list.size(); i++) {
-      objects.add(of(list.get(i), where + ": " + field + "[" + i + "]"));
-    }
-    return objects;
+    return items(field, "objects", (item, name) -> new JsonObject(item, where + ": " + name))
+        .toList();
+  }
+
+  /** Reads the items of a list. The reader gets each with its name. */
+  private <T> Stream<T> items(String field, String kind, BiFunction<JsonNode, String, T> reader) {
+    JsonNode list = required(field, JsonNode::isArray, "a list of " + kind);
+    return IntStream.range(0, list.size())
+        .mapToObj(i -> reader.apply(list.get(i), field + "[" + i + "]"));
   }
 
   private JsonNode required(String field, Predicate<JsonNode> kind, String allowed) {

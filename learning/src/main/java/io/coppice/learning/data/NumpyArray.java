@@ -1,5 +1,8 @@
 package io.coppice.learning.data;
 
+import static java.nio.charset.StandardCharsets.UTF_32BE;
+import static java.nio.charset.StandardCharsets.UTF_32LE;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -21,8 +24,6 @@ public final class NumpyArray {
   private static final Pattern TYPE = Pattern.compile("'descr': *'([<>|=]?)([a-zA-Z])([0-9]*)'");
   private static final Pattern FORTRAN = Pattern.compile("'fortran_order': *(True|False)");
   private static final Pattern SHAPE = Pattern.compile("'shape': *\\(([0-9, L]*)\\)");
-  private static final Charset UTF_32LE = Charset.forName("UTF-32LE");
-  private static final Charset UTF_32BE = Charset.forName("UTF-32BE");
 
   private final String where;
   private final char kind;
@@ -31,23 +32,40 @@ public final class NumpyArray {
   private final boolean fortran;
   private final ByteBuffer values;
 
-  private NumpyArray(
-      String where, char kind, int width, int[] shape, boolean fortran, ByteBuffer values) {
-    this.where = where;
-    this.kind = kind;
-    this.width = width;
-    this.shape = shape;
-    this.fortran = fortran;
-    this.values = values;
-  }
-
   /**
    * Reads an array up to the end of a stream.
    *
    * @param where what the user calls the array; every message starts with it
    * @throws DataFormatException if it is broken or too large, or has neither numbers nor texts
    */
-  static NumpyArray read(InputStream in, String where) throws IOException {
+  NumpyArray(InputStream in, String where) throws IOException {
+    this.where = where;
+    String header = header(in);
+    Matcher type = find(TYPE, header);
+    kind = type.group(2).charAt(0);
+    if (kind == 'O') {
+      throw new DataFormatException(
+          where + " has pickled Python objects; save an array of numbers or texts.");
+    }
+    if (!(kind + type.group(3)).matches("f[248]|[iu][1248]|b1|[US][1-9][0-9]{0,4}")) {
+      throw new DataFormatException(
+          "%s has the type %s; it must have numbers, texts, or True and False.",
+          where, kind + type.group(3));
+    }
+    width = Integer.parseInt(type.group(3)) * (kind == 'U' ? 4 : 1);
+    double[] claimed = // it may claim any size
+        Arrays.stream(find(SHAPE, header).group(1).split("[, L]+"))
+            .filter(size -> !size.isEmpty())
+            .mapToDouble(Double::parseDouble)
+            .toArray();
+    double bytes = Arrays.stream(claimed).reduce(width, (a, b) -> a * b);
+    values = ByteBuffer.wrap(DataFiles.rest(in, where, bytes));
+    values.order(type.group(1).equals(">") ? ByteOrder.BIG_ENDIAN : ByteOrder.LITTLE_ENDIAN);
+    shape = Arrays.stream(claimed).mapToInt(n -> (int) n).toArray();
+    fortran = find(FORTRAN, header).group(1).equals("True");
+  }
+
+  private String header(InputStream in) throws IOException {
     byte[] start = in.readNBytes(8);
     if (start.length < 8 || !Arrays.equals(start, 0, 6, MAGIC, 0, 6)) {
       throw new DataFormatException(where + " is not a NumPy array.");
@@ -59,62 +77,16 @@ public final class NumpyArray {
     if (headerLength < 0 || headerLength > LONGEST_HEADER) {
       throw new DataFormatException(where + " has a broken header: its length is wrong.");
     }
-    String header = new String(in.readNBytes(headerLength), StandardCharsets.ISO_8859_1);
-    return new Header(header, where).array(in);
+    return new String(in.readNBytes(headerLength), StandardCharsets.ISO_8859_1);
   }
 
-  /** The dict in the header. */
-  private record Header(String text, String where) {
-
-    NumpyArray array(InputStream in) throws IOException {
-      Matcher type = find(TYPE);
-      char kind = type.group(2).charAt(0);
-      int width = type.group(3).matches("[0-9]{1,6}") ? Integer.parseInt(type.group(3)) : 0;
-      if (kind == 'O') {
-        throw new DataFormatException(
-            where + " has pickled Python objects; save an array of numbers or texts.");
-      }
-      boolean isKnown =
-          switch (kind) {
-            case 'f' -> width == 2 || width == 4 || width == 8;
-            case 'i', 'u' -> width == 1 || width == 2 || width == 4 || width == 8;
-            case 'b' -> width == 1;
-            case 'U', 'S' -> width > 0 && width < LONGEST_HEADER;
-            default -> false;
-          };
-      if (!isKnown) {
-        throw new DataFormatException(
-            "%s has the type %s; it must have numbers, texts, or True and False.",
-            where, type.group(2) + type.group(3));
-      }
-      int bytes = kind == 'U' ? 4 * width : width;
-      double[] shape = // it may claim any size
-          Arrays.stream(find(SHAPE).group(1).split("[, L]+"))
-              .filter(size -> !size.isEmpty())
-              .mapToDouble(Double::parseDouble)
-              .toArray();
-      ByteBuffer values =
-          ByteBuffer.wrap(
-              DataFiles.rest(in, where, bytes * Arrays.stream(shape).reduce(1, (a, b) -> a * b)));
-      values.order(type.group(1).equals(">") ? ByteOrder.BIG_ENDIAN : ByteOrder.LITTLE_ENDIAN);
-      boolean fortran = find(FORTRAN).group(1).equals("True");
-      return new NumpyArray(
-          where,
-          kind,
-          bytes,
-          Arrays.stream(shape).mapToInt(n -> (int) n).toArray(),
-          fortran,
-          values);
+  private Matcher find(Pattern pattern, String text) {
+    Matcher found = pattern.matcher(text);
+    if (!found.find()) {
+      throw new DataFormatException(
+          where + " has a broken header, or is a structured array; save one array of numbers.");
     }
-
-    private Matcher find(Pattern pattern) {
-      Matcher found = pattern.matcher(text);
-      if (!found.find()) {
-        throw new DataFormatException(
-            where + " has a broken header, or is a structured array; save one array of numbers.");
-      }
-      return found;
-    }
+    return found;
   }
 
   String where() {
@@ -147,14 +119,10 @@ public final class NumpyArray {
       return element * width;
     }
     int rest = element;
-    int[] at = new int[shape.length];
-    for (int d = shape.length - 1; d >= 0; d--) {
-      at[d] = rest % shape[d];
-      rest /= shape[d];
-    }
     int position = 0;
     for (int d = shape.length - 1; d >= 0; d--) {
-      position = position * shape[d] + at[d];
+      position = position * shape[d] + rest % shape[d];
+      rest /= shape[d];
     }
     return position * width;
   }
@@ -165,15 +133,13 @@ public final class NumpyArray {
 
   double number(int element) {
     int at = position(element);
-    return switch (kind) {
-      case 'f' ->
-          switch (width) {
-            case 2 -> Float.float16ToFloat(values.getShort(at));
-            case 4 -> values.getFloat(at);
-            default -> values.getDouble(at);
-          };
-      case 'b' -> values.get(at);
-      default -> whole(at);
+    if (kind != 'f') {
+      return whole(at);
+    }
+    return switch (width) {
+      case 2 -> Float.float16ToFloat(values.getShort(at));
+      case 4 -> values.getFloat(at);
+      default -> values.getDouble(at);
     };
   }
 
@@ -204,10 +170,7 @@ public final class NumpyArray {
   /** An element as a name. */
   String text(int element) {
     if (isNumeric()) {
-      double number = number(element);
-      return number == Math.rint(number) && Math.abs(number) < 1e15
-          ? String.valueOf((long) number)
-          : String.valueOf(number);
+      return Notation.text(number(element));
     }
     boolean big = values.order() == ByteOrder.BIG_ENDIAN;
     Charset charset = kind == 'S' ? StandardCharsets.UTF_8 : big ? UTF_32BE : UTF_32LE;

@@ -5,7 +5,6 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;
-import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 import java.util.zip.ZipFile;
 
@@ -26,18 +25,13 @@ public record NumpyArrays(Path where, List<String> names, Function<String, Numpy
   public static NumpyArrays in(Path archive) {
     List<String> names =
         read(archive, zip -> zip.stream().map(entry -> plain(entry.getName())).toList());
-    return new NumpyArrays(
-        archive,
-        names,
-        name ->
-            read(
-                archive,
-                zip -> {
-                  ZipEntry entry = zip.getEntry(name + ".npy");
-                  try (InputStream in = zip.getInputStream(entry)) {
-                    return NumpyArray.read(in, archive + ": " + name);
-                  }
-                }));
+    return new NumpyArrays(archive, names, name -> read(archive, zip -> entry(zip, name)));
+  }
+
+  /** Closing the archive closes the entry's stream. */
+  private static NumpyArray entry(ZipFile zip, String name) throws IOException {
+    return new NumpyArray(
+        zip.getInputStream(zip.getEntry(name + ".npy")), zip.getName() + ": " + name);
   }
 
   private interface Reading<T> {
@@ -66,7 +60,7 @@ public record NumpyArrays(Path where, List<String> names, Function<String, Numpy
   /** Reads a file with a single array. */
   static NumpyArray read(Path file) {
     try (InputStream in = DataFiles.open(file)) {
-      return NumpyArray.read(in, file.toString());
+      return new NumpyArray(in, file.toString());
     } catch (IOException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     }

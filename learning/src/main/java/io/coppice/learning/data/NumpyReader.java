@@ -90,7 +90,7 @@ final class NumpyReader {
 
   private static Dataset unlabelled(NumpyArray samples, String problem) {
     checkSamples(samples);
-    return dataset(samples, layout(samples.shape()), Labels.unknown(samples.shape()[0], problem));
+    return dataset(samples, Labels.unknown(samples.shape()[0], problem));
   }
 
   private static void checkSamples(NumpyArray samples) {
@@ -120,8 +120,7 @@ final class NumpyReader {
       String name = labels.entrySize() == 1 ? labels.text(i) : position(labels, i);
       classes.add(name, () -> labels.where() + "[" + sample + "]: ");
     }
-    return dataset(
-        samples, layout(shape), samples.isBytes() ? classes.build() : classes.build().orNumbers());
+    return dataset(samples, samples.isBytes() ? classes.build() : classes.build().orNumbers());
   }
 
   /** The class in a row of zeros and a one. */
@@ -169,7 +168,8 @@ final class NumpyReader {
         : new Layout(shape[1], shape[2], shape[3], false);
   }
 
-  private static Dataset dataset(NumpyArray samples, Layout layout, Labels labels) {
+  private static Dataset dataset(NumpyArray samples, Labels labels) {
+    Layout layout = layout(samples.shape());
     int count = labels.ids().length;
     int size = samples.entrySize();
     Dataset.Shape shape =

@@ -58,14 +58,12 @@ public record PartitionFile(Path file, int[][] clients, int[] initialPruningIndi
     if (all.length > 0 && all[0] < 0) {
       throw new DataFormatException("%s has the index %d; indices start at 0.", file, all[0]);
     }
-    IntStream.range(1, all.length)
-        .filter(i -> all[i] == all[i - 1])
-        .findFirst()
-        .ifPresent(
-            i -> {
-              throw new DataFormatException(
-                  "%s: index %d occurs twice; a sample has one agent.", file, all[i]);
-            });
+    for (int i = 1; i < all.length; i++) {
+      if (all[i] == all[i - 1]) {
+        throw new DataFormatException(
+            "%s: index %d occurs twice; a sample has one agent.", file, all[i]);
+      }
+    }
     return this;
   }
 

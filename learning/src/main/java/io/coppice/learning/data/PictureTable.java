@@ -16,33 +16,29 @@ final class PictureTable {
   /** Finds the pictures of a table in folders beside it, if one of its columns names them. */
   static void find(Table table, PictureFolders folders) {
     Map<String, Path> known = byName(folders);
-    Optional<Column> names =
-        table.columns().stream()
-            .filter(
-                column ->
-                    2 * column.dictionary().stream().filter(known::containsKey).count()
-                        > column.size())
-            .findFirst();
-    if (names.isEmpty()) {
-      return;
+    for (Column column : table.columns()) {
+      if (2 * column.dictionary().stream().filter(known::containsKey).count() > column.size()) {
+        attach(table, column, known);
+        return;
+      }
     }
+  }
+
+  private static void attach(Table table, Column names, Map<String, Path> known) {
     List<String> missing = new ArrayList<>();
     for (int row = 0; row < table.rows(); row++) {
-      String name = names.get().text(row);
+      String name = names.text(row);
       Path file = known.get(name);
       table.pictures().add(file == null ? null : PictureFolders.file(file, name));
       if (file == null) {
         missing.add(name);
       }
     }
-    if (!missing.isEmpty()) {
-      table
-          .notes()
-          .add(
-              "Left out: %,d of %,d rows, because there are no pictures %s.",
-              missing.size(), table.rows(), DataSpec.listed(missing));
-    }
-    table.remove(names.get());
+    String note = "Left out: %,d of %,d rows, because there are no pictures %s.";
+    table
+        .notes()
+        .addIf(!missing.isEmpty(), note, missing.size(), table.rows(), DataSpec.listed(missing));
+    table.remove(names);
   }
 
   /** By name, also without its folder or its ending. */

@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.learning.data.PictureFile.Size;
 import io.coppice.learning.data.PictureFile.UnusableException;
 import io.coppice.learning.random.SplitMix64;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -137,18 +138,11 @@ final class Pictures implements Pixels {
 
   private static byte[] bytes(int count, Format format, IntFunction<Picture> pictures) {
     checkSize(count, format.size());
-    byte[] bytes = new byte[count * format.size()];
+    ByteBuffer bytes = ByteBuffer.allocate(count * format.size());
     IntStream.range(0, count)
         .parallel()
-        .forEach(
-            i ->
-                System.arraycopy(
-                    pictures.apply(i).in(format.channels).pixels(),
-                    0,
-                    bytes,
-                    i * format.size(),
-                    format.size()));
-    return bytes;
+        .forEach(i -> bytes.put(i * format.size(), pictures.apply(i).in(format.channels).pixels()));
+    return bytes.array();
   }
 
   private static Stream<Size> size(Sample sample) {

@@ -159,7 +159,7 @@ final class TableReview {
   }
 
   private static Feature number(Column column, int[] rows) {
-    Moments.Rounded rounded = Moments.Rounded.of(column.numbers(rows));
+    Moments rounded = Moments.of(column.numbers(rows));
     return new Feature.Number(
         column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty());
   }
