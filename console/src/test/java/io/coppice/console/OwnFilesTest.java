@@ -88,7 +88,7 @@ class OwnFilesTest {
           model check TMP/folder/outside.onnx  | TMP/folder/outside.onnx has its weights in ../weights, outside its folder. Coppice does not read there.
           model check TMP/folder/gone.onnx     | TMP/folder/gone.onnx has its weights in gone, which is missing. Keep both files in one folder.
           data check TMP/unlabelled.csv        | TMP/unlabelled.csv: Which column holds the classes? None has 2 to 20 different values. Choose with --label size
-          data check TMP/few.csv               | TMP/few.csv has 2 samples; that is too few to hold out some for tests.
+          data check TMP/few.csv               | TMP/few.csv has only one sample or group in each class, so none is left for tests. Add test data.
           data check TMP/ragged.csv            | TMP/ragged.csv:3 has 4 cells, but there are 3 columns. Put cells with a separator in quotes.
           data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs. It has age.
           data check TMP/sick.csv --file TMP/run.yaml   | TMP/sick.csv:3: There is no class 'sick' in this run; its classes are no, yes.

@@ -3,14 +3,17 @@ package io.coppice.learning.data;
 import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.format;
 
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -178,6 +181,28 @@ public final class Dataset {
   /** Number of different {@linkplain #person people}. */
   public int people() {
     return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
+  }
+
+  /** The samples in groups that must stay together when the data is divided. */
+  public int[][] groups() {
+    int[] groups = people.groups();
+    return groupedBy(sample -> groups[at(sample)]);
+  }
+
+  /** The samples that have the same key, in the order of the data. */
+  int[][] groupedBy(IntUnaryOperator key) {
+    Map<Integer, List<Integer>> groups = new LinkedHashMap<>();
+    for (int i = 0; i < size(); i++) {
+      groups.computeIfAbsent(key.applyAsInt(i), _ -> new ArrayList<>(1)).add(i);
+    }
+    return groups.values().stream()
+        .map(group -> group.stream().mapToInt(i -> i).toArray())
+        .toArray(int[][]::new);
+  }
+
+  /** What a person should know about how these samples are divided and tested. */
+  List<String> notesOnDividing(Dataset test) {
+    return people.notes(test.people);
   }
 
   /** Whether it is known what a network should answer. */

@@ -20,9 +20,6 @@ public final class Datasets {
   /** Without test data, every fifth sample is held out. */
   private static final int HELD_OUT = 5;
 
-  /** Windows of a time series overlap their neighbours, so whole blocks of them are held out. */
-  private static final int BLOCKS = 50;
-
   private Datasets() {}
 
   /**
@@ -34,7 +31,7 @@ public final class Datasets {
 
     /** What a person should know about both parts. */
     public List<String> notes() {
-      return Stream.of(train.notes(), test.notes(), untested())
+      return Stream.of(train.notes(), test.notes(), train.notesOnDividing(test), untested())
           .flatMap(List::stream)
           .distinct()
           .toList();
@@ -143,45 +140,22 @@ public final class Datasets {
         test.rows().map(rows -> rows.table().file().toString()).orElse("The test data"));
   }
 
+  /** Takes groups of each class, because tests need rare classes, too. */
   private static Parts holdOut(Path path, Dataset all) {
-    boolean isSeries = !all.features().isEmpty() && all.width() > 1;
-    BitSet heldOut = isSeries ? blocks(all) : ofEachClass(all);
-    if (heldOut.isEmpty() || heldOut.cardinality() == all.size()) {
+    BitSet heldOut = new BitSet();
+    List<List<int[]>> classes = Partitioners.byClass(all);
+    for (int c = 0; c < classes.size(); c++) {
+      List<int[]> groups = classes.get(c);
+      int[] order = new SplitMix64(c).permutation(groups.size());
+      int count = Math.max(Math.round((float) order.length / HELD_OUT), order.length > 1 ? 1 : 0);
+      Partitioners.samples(groups, order, 0, count).forEach(heldOut::set);
+    }
+    if (heldOut.isEmpty()) {
       throw new DataFormatException(
-          path + " has " + all.size() + " samples; that is too few to hold out some for tests.");
+          "%s has only one sample or group in each class, so none is left for tests. Add test data.",
+          path);
     }
     int[] train = IntStream.range(0, all.size()).filter(i -> !heldOut.get(i)).toArray();
     return new Parts(all.subset(train), all.subset(heldOut.stream().toArray()), true);
-  }
-
-  private static BitSet blocks(Dataset all) {
-    BitSet heldOut = new BitSet();
-    int block = Math.ceilDiv(all.size(), BLOCKS);
-    int blocks = Math.ceilDiv(all.size(), block);
-    int[] order = new SplitMix64(0).permutation(blocks);
-    for (int b = 0; b < blocks / HELD_OUT; b++) {
-      heldOut.set(order[b] * block, Math.min(all.size(), (order[b] + 1) * block));
-    }
-    return heldOut;
-  }
-
-  /** Tests need samples of rare classes, too. */
-  private static BitSet ofEachClass(Dataset all) {
-    BitSet heldOut = new BitSet();
-    boolean areNumbers = all.target().isPresent();
-    for (int c = 0; c < (areNumbers ? 1 : all.classes()); c++) {
-      int number = c;
-      int[] samples =
-          IntStream.range(0, all.size())
-              .filter(i -> areNumbers || all.label(i) == number)
-              .toArray();
-      int[] order = new SplitMix64(number).permutation(samples.length);
-      int count =
-          Math.max(Math.round((float) samples.length / HELD_OUT), samples.length > 1 ? 1 : 0);
-      for (int i = 0; i < count; i++) {
-        heldOut.set(samples[order[i]]);
-      }
-    }
-    return heldOut;
   }
 }

@@ -6,6 +6,8 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.learning.random.GammaSampler;
 import io.coppice.learning.random.SplitMix64;
 import java.util.Arrays;
+import java.util.List;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
@@ -34,8 +36,9 @@ final class DirichletPartitioner implements Partitioner {
   public int[][] split(Dataset data, int agents, long seed) {
     Partitioners.checkAgents(data, agents);
     if ((long) LEAST_SAMPLES * agents <= data.size()) {
+      List<List<int[]>> classes = Partitioners.byClass(data);
       for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-        int[][] shares = draw(data, agents, new SplitMix64(SplitMix64.seed(seed, attempt)));
+        int[][] shares = draw(classes, agents, new SplitMix64(SplitMix64.seed(seed, attempt)));
         if (Arrays.stream(shares).allMatch(share -> share.length >= LEAST_SAMPLES)) {
           return shares;
         }
@@ -48,25 +51,19 @@ final class DirichletPartitioner implements Partitioner {
             alpha, agents, LEAST_SAMPLES, data.size()));
   }
 
-  private int[][] draw(Dataset data, int agents, SplitMix64 random) {
+  private int[][] draw(List<List<int[]>> classes, int agents, SplitMix64 random) {
     IntStream.Builder[] shares = new IntStream.Builder[agents];
     Arrays.setAll(shares, a -> IntStream.builder());
-    for (int c = 0; c < data.classes(); c++) {
-      int label = c;
-      int[] samples = IntStream.range(0, data.size()).filter(i -> data.label(i) == label).toArray();
-      int[] order = random.permutation(samples.length);
+    for (List<int[]> groups : classes) {
+      int[] order = random.permutation(groups.size());
       double[] proportions = proportions(agents, random);
       double cumulated = 0;
       int from = 0;
       for (int a = 0; a < agents; a++) {
         cumulated += proportions[a];
-        int to =
-            a == agents - 1
-                ? samples.length
-                : Math.min(samples.length, (int) (cumulated * samples.length));
-        while (from < to) {
-          shares[a].add(samples[order[from++]]);
-        }
+        int to = (int) ((a == agents - 1 ? 1 : Math.min(1, cumulated)) * order.length);
+        Partitioners.samples(groups, order, from, to).forEach(shares[a]);
+        from = to;
       }
     }
     return Arrays.stream(shares)
@@ -79,22 +76,11 @@ final class DirichletPartitioner implements Partitioner {
    * the variates underflow for a small alpha.
    */
   private double[] proportions(int agents, SplitMix64 random) {
-    double[] logs = new double[agents];
-    double highest = Double.NEGATIVE_INFINITY;
-    for (int a = 0; a < agents; a++) {
-      logs[a] = logGamma(random);
-      highest = Math.max(highest, logs[a]);
-    }
-    double[] proportions = new double[agents];
-    double sum = 0;
-    for (int a = 0; a < agents; a++) {
-      proportions[a] = StrictMath.exp(logs[a] - highest);
-      sum += proportions[a];
-    }
-    for (int a = 0; a < agents; a++) {
-      proportions[a] /= sum;
-    }
-    return proportions;
+    double[] logs = DoubleStream.generate(() -> logGamma(random)).limit(agents).toArray();
+    double highest = Arrays.stream(logs).max().orElseThrow();
+    double[] variates = Arrays.stream(logs).map(log -> StrictMath.exp(log - highest)).toArray();
+    double sum = Arrays.stream(variates).reduce(0, Double::sum);
+    return Arrays.stream(variates).map(variate -> variate / sum).toArray();
   }
 
   /**

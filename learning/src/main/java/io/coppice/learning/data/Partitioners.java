@@ -5,11 +5,14 @@ import static io.coppice.learning.Preconditions.checkArgument;
 import io.coppice.learning.random.SplitMix64;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
+import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Collectors;
+import java.util.function.Function;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** The ways to divide samples among agents. */
 public final class Partitioners {
@@ -57,19 +60,39 @@ public final class Partitioners {
     }
   }
 
-  /** A random permutation, cut into slices whose sizes differ by at most 1. */
+  /** The groups in random order, cut into slices whose numbers of groups differ by at most 1. */
   private static int[][] iid(Dataset data, int agents, long seed) {
     checkAgents(data, agents);
-    int[] order = new SplitMix64(seed).permutation(data.size());
-    int[][] shares = new int[agents][];
-    for (int a = 0; a < agents; a++) {
-      shares[a] =
-          Arrays.copyOfRange(
-              order,
-              (int) ((long) data.size() * a / agents),
-              (int) ((long) data.size() * (a + 1) / agents));
+    List<int[]> groups = List.of(data.groups());
+    int count = groups.size();
+    checkArgument(
+        agents <= count, "The samples form %d groups; use at most as many agents.", count);
+    int[] order = new SplitMix64(seed).permutation(count);
+    IntUnaryOperator start = agent -> (int) ((long) count * agent / agents);
+    return IntStream.range(0, agents)
+        .mapToObj(
+            a -> samples(groups, order, start.applyAsInt(a), start.applyAsInt(a + 1)).toArray())
+        .toArray(int[][]::new);
+  }
+
+  /** The samples of the groups in a slice of an order. */
+  static IntStream samples(List<int[]> groups, int[] order, int from, int to) {
+    return Arrays.stream(order, from, to).flatMap(group -> Arrays.stream(groups.get(group)));
+  }
+
+  /** The groups of each class. A group with several classes counts for the rarest one. */
+  static List<List<int[]>> byClass(Dataset data) {
+    Function<Integer, Integer> label =
+        i -> data.target().isPresent() ? 0 : Math.max(0, data.label(i));
+    int[] counts = new int[data.classes()];
+    IntStream.range(0, data.size()).forEach(i -> counts[label.apply(i)]++);
+    List<List<int[]>> classes =
+        Stream.<List<int[]>>generate(ArrayList::new).limit(counts.length).toList();
+    for (int[] group : data.groups()) {
+      Stream<Integer> found = Arrays.stream(group).boxed().map(label);
+      classes.get(found.min(Comparator.comparing(c -> counts[c])).orElseThrow()).add(group);
     }
-    return shares;
+    return classes;
   }
 
   /** Keeps samples with the same value in a column together. Each agent gets some of the values. */
@@ -83,28 +106,20 @@ public final class Partitioners {
     @Override
     public int[][] split(Dataset data, int agents, long seed) {
       checkAgents(data, agents);
-      List<List<Integer>> groups =
-          List.copyOf(
-              IntStream.range(0, data.size())
-                  .boxed()
-                  .collect(
-                      Collectors.groupingBy(
-                          i -> data.cell(i, column), LinkedHashMap::new, Collectors.toList()))
-                  .values());
+      int[][] groups = data.groupedBy(i -> data.cell(i, column));
       checkArgument(
-          agents <= groups.size(),
-          "%s has %d different values; that is too few for %d agents.",
+          agents <= groups.length,
+          "%s has %d different values to train on; that is too few for %d agents.",
           column,
-          groups.size(),
+          groups.length,
           agents);
-      IntStream.Builder[] shares = new IntStream.Builder[agents];
-      Arrays.setAll(shares, agent -> IntStream.builder());
-      for (int g = 0; g < groups.size(); g++) {
-        groups.get(g).forEach(shares[(int) ((long) agents * g / groups.size())]::add);
+      int[] owners = new int[data.size()];
+      for (int g = 0; g < groups.length; g++) {
+        for (int sample : groups[g]) {
+          owners[sample] = (int) ((long) agents * g / groups.length);
+        }
       }
-      return Arrays.stream(shares)
-          .map(share -> share.build().sorted().toArray())
-          .toArray(int[][]::new);
+      return data.groupedBy(sample -> owners[sample]);
     }
   }
 

@@ -1,16 +1,26 @@
 package io.coppice.learning.data;
 
 import io.coppice.learning.random.SplitMix64;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.IntToLongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Knows which samples belong together: equal ones, and those with the same name in a table. */
 final class People {
 
   /** A group may have a tenth of the samples. Larger ones cannot be divided evenly. */
   private static final int LEAST_GROUPS = 10;
+
+  /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
+  private static final int BLOCKS = 50;
 
   private final Optional<Table> table;
   private final int[] rows;
@@ -20,6 +30,10 @@ final class People {
   private final List<Column> names;
 
   private final Optional<Column> person;
+  private final Notes notes = new Notes();
+
+  /** Of each sample, the first one of its group. Null until somebody divides the samples. */
+  private int[] groups;
 
   /**
    * @param rows the last row of each sample in its table
@@ -71,6 +85,91 @@ final class People {
     return name.isEmpty() || Gaps.isNoNumber(name)
         ? content.applyAsLong(sample)
         : SplitMix64.seed(name.replaceFirst("^0+", ""));
+  }
+
+  /** For each sample, a number that it shares with all that must stay with it. */
+  synchronized int[] groups() {
+    if (groups == null) {
+      groups = IntStream.range(0, rows.length).toArray();
+      boolean areNamed = false;
+      for (Column column : names) {
+        if (column.different() > 1 && column.different() < column.filled()) {
+          areNamed |= join("Rows with the same " + column.name(), sample -> name(column, sample));
+          notes.addIf(column.gaps() > 0, "%,d rows have no %s.", column.gaps(), column.name());
+        }
+      }
+      notes.addIf(areNamed, "For another column, write 'together: COLUMN' in data.yaml.");
+      if (!areNamed && table.isPresent() && table.get().options().window() > 1) {
+        join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));
+      }
+      join("Equal samples", content);
+    }
+    return groups;
+  }
+
+  /** Joins the groups of samples with the same key, unless one becomes too large. */
+  private boolean join(String what, IntToLongFunction key) {
+    int[] joined = groups.clone();
+    Map<Long, Integer> first = new HashMap<>();
+    for (int i = 0; i < joined.length; i++) {
+      int other = root(joined, first.merge(key.applyAsLong(i), i, Math::min));
+      int own = root(joined, i);
+      joined[Math.max(own, other)] = Math.min(own, other);
+    }
+    Arrays.setAll(joined, i -> root(joined, i));
+    int[] sizes = new int[joined.length];
+    Arrays.stream(joined).forEach(group -> sizes[group]++);
+    if (Arrays.stream(sizes).anyMatch(size -> size > Math.max(2, sizes.length / LEAST_GROUPS))) {
+      notes.add(
+          "%s do not stay together: one group would have more than a tenth of the samples."
+              + " Results may look too good; separate test data avoids that.",
+          what);
+      return false;
+    }
+    groups = joined;
+    notes.addIf(first.size() < rows.length, "%s stay together, in %,d groups.", what, first.size());
+    return true;
+  }
+
+  private static int root(int[] parents, int sample) {
+    int root = sample;
+    while (parents[root] != root) {
+      parents[root] = parents[parents[root]];
+      root = parents[root];
+    }
+    return root;
+  }
+
+  /** How the samples are divided, and what separate test data has in common with them. */
+  List<String> notes(People test) {
+    groups();
+    Notes all = new Notes();
+    notes.list().forEach(all::add);
+    if (test != this) {
+      Optional<Column> theirs = person.flatMap(own -> test.table.flatMap(t -> t.any(own.name())));
+      Set<Long> seen =
+          IntStream.range(0, rows.length)
+              .boxed()
+              .flatMap(i -> keys(person, i))
+              .collect(Collectors.toSet());
+      long count =
+          IntStream.range(0, test.rows.length)
+              .filter(i -> test.keys(theirs, i).anyMatch(seen::contains))
+              .count();
+      if (count > 0) {
+        all.add(
+            "%,d of %,d test samples%s are in the training data, too. Results may look too good.",
+            count,
+            test.rows.length,
+            theirs.map(column -> ", or their " + column.name() + ",").orElse(""));
+      }
+    }
+    return all.list();
+  }
+
+  private Stream<Long> keys(Optional<Column> column, int sample) {
+    return Stream.concat(
+        Stream.of(content.applyAsLong(sample)), column.map(c -> name(c, sample)).stream());
   }
 
   /** See {@link Dataset#cell}. */

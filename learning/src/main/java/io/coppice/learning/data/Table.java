@@ -206,6 +206,11 @@ final class Table {
     return column;
   }
 
+  /** A column whose words are known, even if it is ignored. */
+  Optional<Column> any(String name) {
+    return Optional.ofNullable(all.get(name)).filter(c -> c.size() == rows && c.hasWords());
+  }
+
   /** The columns that name people or things, best first. Ignored ones count, too. */
   Stream<Column> names() {
     return all.values().stream()

@@ -106,7 +106,7 @@ class PartitionersTest {
     Dataset some = prepared.subset(new int[] {5, 4, 3});
     assertThat(bySite.split(some, 3, 1)).isDeepEqualTo(new int[][] {{0}, {1}, {2}});
     assertThatThrownBy(() -> bySite.split(prepared, 5, 1))
-        .hasMessage("Site has 4 different values; that is too few for 5 agents.");
+        .hasMessage("Site has 4 different values to train on; that is too few for 5 agents.");
     DataSpec run =
         DataSpec.ofTable(
             Optional.empty(),

@@ -5,11 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Samples that belong together stay together, and their names stay out of definitions. */
 class PeopleTest {
@@ -48,5 +53,94 @@ class PeopleTest {
     byte[] pixels = {1, 2, 2, 1, 1, 2};
     assertThat(Dataset.ofBytes(new Dataset.Shape(1, 1, 2, 1), pixels, new int[3]).people())
         .isEqualTo(2);
+  }
+
+  /** Forty people with six rows each, mixed. The whole part of x is the person. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          patient     | P%03d             |
+          patient_id  | 10%02d            |
+          Subject     | %d                |
+          MachineNo   | %d                |
+          account     | 9876543210%02d    |
+          wer         | Ann L%2$c%3$c     |
+          vache       | %2$c%3$cy         |
+          contact     | a%d@example.org   |
+          ''          | P%03d             |
+          patient     | P%03d             | ignore: [patient]
+          cow         | %d                | together: cow
+          """)
+  void rowsOfOnePersonStayTogether(String title, String name, String options) throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), options == null ? "" : options);
+    IntFunction<String> names = p -> name.formatted(p, 'a' + p / 8, 'a' + p % 8);
+    write(
+        "a.csv",
+        title + ",x,label",
+        240,
+        i -> names.apply(i % 40) + "," + (i % 40 + i / 999.0) + "," + i % 2);
+    Datasets.Parts parts = Datasets.parts(directory, Optional.empty());
+    assertThat(parts.train().spec().columns()).extracting(Feature::name).containsExactly("x");
+    assertThat(parts.notes().toString()).contains(title + " stay together, in 40 groups.");
+    assertThat(parts.test().people()).isEqualTo(8);
+    assertStayTogether(parts);
+  }
+
+  /** No whole part of x is in two places. */
+  private static void assertStayTogether(Datasets.Parts parts) {
+    for (String how : List.of("iid", "dirichlet:1")) {
+      Stream<Dataset> agents =
+          Arrays.stream(Partitioners.parse(how).split(parts.train(), 3, 1))
+              .map(parts.train()::subset);
+      assertThat(Stream.concat(agents, Stream.of(parts.test())).flatMap(PeopleTest::wholeParts))
+          .doesNotHaveDuplicates();
+    }
+  }
+
+  private static Stream<Integer> wholeParts(Dataset data) {
+    float[] row = new float[data.imageSize()];
+    return IntStream.range(0, data.size())
+        .mapToObj(
+            i -> {
+              data.copyImage(i, row, 0);
+              return (int) row[row.length - 1];
+            })
+        .distinct();
+  }
+
+  @Test
+  void copiesWithNewNamesStayTogether() throws IOException {
+    write("a.csv", "patient,x,label", 240, i -> "P" + i + "," + i % 60 + ".5," + i % 2);
+    assertStayTogether(Datasets.parts(directory, Optional.empty()));
+  }
+
+  @Test
+  void windowsOfOneMachineStayTogether() throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), "window: 4\nstride: 1");
+    write("a.csv", "machine,x,label", 300, i -> i / 15 + "," + i / 15.0 + "," + i / 15 % 2);
+    assertStayTogether(Datasets.parts(directory, Optional.empty()));
+  }
+
+  @Test
+  void threeSitesAreTooFewToKeepTogether() throws IOException {
+    write(
+        "a.csv",
+        "site,visit_id,patient,x,label",
+        240,
+        i -> "S%d,%d,P%d,%s,%d".formatted(i / 6 % 3, i / 2, i / 6, i / 6.0, i % 2));
+    Datasets.Parts parts = Datasets.parts(directory, Optional.empty());
+    assertThat(parts.notes().toString()).contains("same site do not stay together");
+    assertThat(parts.train().spec().ignored()).containsExactly("site", "visit_id", "patient");
+    assertStayTogether(parts);
+  }
+
+  @Test
+  void separateTestDataMayHaveTheSamePeople() throws IOException {
+    write("train.csv", "patient,x,label", 60, i -> "P" + i / 2 + "," + i + ".5," + i % 2);
+    write("test.csv", "patient,x,label", 10, i -> "P" + (i + 27) + "," + i + ".7," + i % 2);
+    assertThat(Datasets.parts(directory, Optional.empty()).notes().toString())
+        .contains("3 of 10 test samples, or their patient, are in the training data");
   }
 }
