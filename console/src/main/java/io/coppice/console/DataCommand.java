@@ -51,7 +51,10 @@ final class DataCommand {
       try {
         if (definition) {
           DataReport.printDefinition(
-              path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out);
+              path,
+              Datasets.open(path, Split.TRAIN, chosen).labelled(),
+              out,
+              spec.commandLine().getErr());
         } else if (file == null) {
           new DataReport(path, chosen, out).print(Datasets.parts(path, chosen));
         } else {

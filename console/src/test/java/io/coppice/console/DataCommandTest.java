@@ -69,4 +69,12 @@ class DataCommandTest {
         .contains("classes benign, malignant, shares [0.627, 0.373], columns 30 values")
         .containsPattern("rounds +30 +a small table");
   }
+
+  @Test
+  void aDefinitionHasNoNotes() throws IOException {
+    Path table = write("ann-lee.csv", ",age,label\n" + "1,7,no\n3,9,yes\n".repeat(10));
+    CommandRun run = CommandRun.of("data", "check", table.toString(), "--definition");
+    assertThat(run.out()).startsWith("data:").doesNotContain("ann-lee");
+    assertThat(run.err()).contains("Left out: a column without a name.");
+  }
 }

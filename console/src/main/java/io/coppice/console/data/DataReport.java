@@ -172,13 +172,17 @@ public final class DataReport {
     }
   }
 
-  /** Prints the data settings for a run's file as YAML. The notes are comments in it. */
-  public static void printDefinition(Path path, Dataset data, PrintWriter out) {
+  /**
+   * Prints the data settings for a run's file as YAML. People send it on, so the notes go to {@code
+   * err}: they may name files and cells.
+   */
+  public static void printDefinition(Path path, Dataset data, PrintWriter out, PrintWriter err) {
     Proposal proposal = data.proposal();
     DataSpec spec = proposal.spec();
     DataDefaults.checkCanPublish(path.toString(), data);
-    data.notes().forEach(note -> out.println("# " + note));
-    proposal.notes().forEach(note -> out.println("# " + note));
+    data.notes().forEach(err::println);
+    proposal.notes().forEach(err::println);
+    err.flush();
     Map<String, Object> definition = new LinkedHashMap<>();
     if (data.areResizable()) {
       PictureFormat.Colours colours =

@@ -58,7 +58,8 @@ record ClassColumn(Optional<Column> column, String remark) {
             .toList();
     Optional<Column> usual = USUAL.stream().flatMap(n -> table.find(n).stream()).findFirst();
     if (usual.isPresent()) {
-      List<Column> others = few.stream().filter(column -> column != usual.get()).toList();
+      List<Column> others =
+          few.stream().filter(c -> c != usual.get() && !c.role().isName()).toList();
       return new ClassColumn(
           usual,
           others.isEmpty()
@@ -68,25 +69,21 @@ record ClassColumn(Optional<Column> column, String remark) {
                       + " --label %s",
                   usual.get().name(), shown(others, Column::name), quoted(others.getFirst())));
     }
-    return switch (few.size()) {
-      case 0 ->
-          unknown(
-              "%s: Which column holds the classes? None has 2 to %d different values. Choose with"
-                  + " --label %s",
-              table.file(), MOST_CLASSES, quoted(last));
-      case 1 ->
-          new ClassColumn(
-              Optional.of(few.getFirst()),
-              format(
-                  "'%s' is the label, because only this column has few values. For another one, add"
-                      + " --label COLUMN",
-                  few.getFirst().name()));
-      default ->
-          unknown(
-              "%s: Which column holds the classes? These have few values: %s. Choose with --label"
-                  + " %s",
-              table.file(), shown(few, ClassColumn::described), quoted(few.getFirst()));
-    };
+    if (few.size() == 1 && !few.getFirst().role().isName()) {
+      return new ClassColumn(
+          Optional.of(few.getFirst()),
+          format(
+              "'%s' is the label, because only this column has few values. For another one, add"
+                  + " --label COLUMN",
+              few.getFirst().name()));
+    }
+    return unknown(
+        "%s: Which column holds the classes? %s. Choose with --label %s",
+        table.file(),
+        few.isEmpty()
+            ? "None has 2 to " + MOST_CLASSES + " different values"
+            : "These have few values: " + shown(few, ClassColumn::described),
+        quoted(few.stream().filter(column -> !column.role().isName()).findFirst().orElse(last)));
   }
 
   private static ClassColumn unknown(String question, Object... values) {
@@ -139,7 +136,8 @@ record ClassColumn(Optional<Column> column, String remark) {
 
   private static boolean isPossible(Column column) {
     int values = column.different();
-    return values >= 2 && values <= MOST_CLASSES && values * 2 <= column.size();
+    boolean isOther = column.role() == Role.PARTS || column.role() == Role.PEOPLE;
+    return !isOther && values >= 2 && values <= MOST_CLASSES && values * 2 <= column.size();
   }
 
   /** With its values, unless they are many or long. */
@@ -147,7 +145,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     List<String> values =
         column.dictionary().stream().skip(1).sorted(Labels.BY_NUMBER_OR_NAME).toList();
     String list = String.join(", ", values);
-    return values.size() <= MOST_SHOWN && list.length() <= LONGEST_LIST
+    return values.size() <= MOST_SHOWN && !column.role().isName() && list.length() <= LONGEST_LIST
         ? column.name() + " (" + list + ")"
         : column.name() + " (" + values.size() + " values)";
   }

@@ -493,7 +493,7 @@ public final class Dataset {
     int[] chosen = IntStream.range(0, size()).map(this::at).toArray();
     DataSpec spec =
         pixels instanceof TableSamples rows
-            ? new TableReview(rows, labels, chosen, told)
+            ? new TableReview(rows, labels, people, chosen, told)
                 .propose()
                 .with(classes, labelled().shares(classes))
             : DataSpec.ofClasses(classes).scaledBy(pixels.usualScaling(this));

@@ -70,9 +70,16 @@ final class People {
     return column.role() != Role.THINGS || (most > 1 && most <= column.size() / LEAST_GROUPS);
   }
 
-  /** The column that tells people apart. */
-  Optional<Column> column() {
-    return person;
+  /** How many people have each word of a column. If no column names people, it counts rows. */
+  Map<String, Integer> counts(Column column) {
+    if (person.isEmpty()) {
+      return column.counts();
+    }
+    return IntStream.range(0, rows.length)
+        .filter(i -> column.word(rows[i]) != Column.EMPTY)
+        .mapToObj(i -> Map.entry(column.text(rows[i]), person(i)))
+        .distinct()
+        .collect(Collectors.toMap(Map.Entry::getKey, _ -> 1, Integer::sum));
   }
 
   long person(int sample) {

@@ -20,6 +20,10 @@ final class RunDoubts {
     Notes doubts = new Notes();
     for (Feature feature : columns) {
       Column column = table.column(feature.name());
+      doubts.addIf(
+          column.role() == Role.PEOPLE,
+          "The run learns from %s, which names people.",
+          column.name());
       switch (feature) {
         case Feature.Number number -> compare(number, column.numbers(table.allRows()), doubts);
         case Feature.Category category -> compare(category, column, doubts);

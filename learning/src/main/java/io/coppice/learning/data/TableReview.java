@@ -34,6 +34,7 @@ final class TableReview {
 
   private final TableSamples samples;
   private final Labels labels;
+  private final People people;
   private final Notes notes;
 
   /** The samples that count for means and shares. */
@@ -45,7 +46,8 @@ final class TableReview {
   private final Notes gaps = new Notes();
   private final Notes warnings = new Notes();
 
-  TableReview(TableSamples samples, Labels labels, int[] chosen, Notes notes) {
+  TableReview(TableSamples samples, Labels labels, People people, int[] chosen, Notes notes) {
+    this.people = people;
     this.notes = notes;
     this.samples = samples;
     this.labels = labels;
@@ -102,8 +104,9 @@ final class TableReview {
         && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
       return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
     }
-    if (areFew && !frequent(column).isEmpty()) {
-      return Optional.empty();
+    if (areFew) {
+      return Optional.of("fewer than 5 people have each word")
+          .filter(_ -> frequent(column).isEmpty());
     }
     long numbers = column.range().getCount();
     return Optional.of(
@@ -114,7 +117,7 @@ final class TableReview {
 
   /** The words that may be in a definition, in their usual order. */
   private List<String> frequent(Column column) {
-    Map<String, Integer> counts = column.counts();
+    Map<String, Integer> counts = people.counts(column);
     return counts.keySet().stream()
         .filter(word -> counts.get(word) >= LEAST_ROWS)
         .sorted(Labels.BY_NUMBER_OR_NAME)
@@ -129,8 +132,13 @@ final class TableReview {
   private void use(Column column, int[] counted) {
     boolean isNumber = column.isNumber() && column.different() > 1;
     long numbers = column.range().getCount();
-    features.add(
-        isNumber ? number(column, counted) : new Feature.Category(column.name(), frequent(column)));
+    List<String> words = isNumber ? List.of() : frequent(column);
+    features.add(isNumber ? number(column, counted) : new Feature.Category(column.name(), words));
+    if (!isNumber && words.size() < column.different()) {
+      warnings.add(
+          "%s: fewer than %d rows or people have %d of its words. These count as one, 'other'.",
+          column.name(), LEAST_ROWS, column.different() - words.size());
+    }
     long missing = isNumber ? column.size() - numbers : column.gaps();
     if (missing > 0) {
       gaps.add(
@@ -150,11 +158,12 @@ final class TableReview {
             column.name(), Notation.plain((float) end), count, TableOptions.FILE);
       }
     }
-    if (column.different() <= MOST_TELLING && tellsClass(column)) {
+    boolean repeats = column.areWhole() && 2 * column.different() <= column.filled();
+    if ((column.different() <= MOST_TELLING || repeats) && tellsClass(column)) {
       warnings.add(
           "%s tells the class: each of its values belongs to one class. If you learn it only"
-              + " afterwards, write 'ignore: [%s]' in %s.",
-          column.name(), column.name(), TableOptions.FILE);
+              + " afterwards, write 'ignore: [%1$s]' in %s; if it names people, 'together: %1$s'.",
+          column.name(), TableOptions.FILE);
     }
   }
 
@@ -214,6 +223,9 @@ final class TableReview {
   }
 
   private String leftOut() {
-    return "Left out: " + DataSpec.listed(reasons) + ".";
+    boolean isGuessed =
+        ignored.stream().anyMatch(name -> samples.table().column(name).role() != Role.VALUES);
+    String advice = isGuessed ? " If one is a feature, write 'keep: [COLUMN]' in data.yaml." : "";
+    return "Left out: " + DataSpec.listed(reasons) + "." + advice;
   }
 }

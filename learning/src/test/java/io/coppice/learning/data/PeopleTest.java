@@ -143,4 +143,38 @@ class PeopleTest {
     assertThat(Datasets.parts(directory, Optional.empty()).notes().toString())
         .contains("3 of 10 test samples, or their patient, are in the training data");
   }
+
+  @Test
+  void wordsOfFewPeopleBecomeOther() throws IOException {
+    Dataset data =
+        open(
+            write(
+                "a.csv",
+                "patient,work,label",
+                240,
+                i -> i / 6 + "," + (i < 24 ? "mayor" : i < 54 ? "nurse" : "clerk") + "," + i % 2));
+    assertThat(data.spec().columns())
+        .containsExactly(new Feature.Category("work", List.of("clerk", "nurse")));
+    assertThat(data.proposal().notes().toString()).contains("'other'").doesNotContain("mayor");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "uric acid, %d,",
+    "days in hospital, %d,",
+    "diagnosis, J%d,",
+    "gene, G%d, keep: [gene]"
+  })
+  void otherColumnsStayFeatures(String title, String value, String options) throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), options == null ? "" : options);
+    write("a.csv", title + ",x,label", 200, i -> value.formatted(i % 25) + "," + i + ".5," + i % 2);
+    assertThat(open(directory).spec().ignored()).isEmpty();
+    assertThat(open(directory).people()).isEqualTo(200);
+  }
+
+  @Test
+  void numbersThatMayNameThingsGetAWarning() throws IOException {
+    write("a.csv", "cow,x,label", 240, i -> i % 40 + "," + i + ".5," + i % 2);
+    assertThat(open(directory).proposal().notes().toString()).contains("'together: cow'");
+  }
 }
