@@ -97,7 +97,9 @@ final class CellMarks {
       end--;
     }
     boolean isMeasure =
-        end > 0 && end < text.length() && (Character.isDigit(start) || start == '-');
+        end > 0
+            && end < text.length()
+            && (Character.isDigit(start) || start == '-' || Notation.isLimit(text));
     return isMeasure ? text.substring(end).strip() : "";
   }
 

@@ -41,6 +41,7 @@ final class Column {
   private Map<String, Integer> ids = new HashMap<>(Map.of("", EMPTY));
   private int size;
   private int gaps;
+  private int limits;
   private boolean hasCodes;
   private final DoubleSummaryStatistics range = new DoubleSummaryStatistics();
   private boolean areWhole = true;
@@ -90,6 +91,7 @@ final class Column {
       ascends &= number > range.getMax();
       areWhole &= number == Math.rint(number);
       range.accept(number);
+      limits += Notation.isLimit(text) ? 1 : 0;
     }
     gaps += text.isEmpty() ? 1 : 0;
     hasCodes |= isCode(text);
@@ -171,6 +173,11 @@ final class Column {
     return dictionary;
   }
 
+  /** Cells such as {@code <2.0}. */
+  int limits() {
+    return limits;
+  }
+
   /** Cells with a value. */
   int filled() {
     return size - gaps;
@@ -196,9 +203,12 @@ final class Column {
     return ascends || (different() == filled() && range.getMax() - range.getMin() + 1 == filled());
   }
 
-  /** Whether nearly all cells are numbers, and none is a name such as a postal code. */
+  /**
+   * Whether nearly all cells are numbers, and none is a name such as a postal code. Limits alone
+   * are words: {@code <50} and {@code >50} differ.
+   */
   boolean isNumber() {
-    return range.getCount() > 0
+    return range.getCount() > limits
         && range.getCount() >= CellMarks.NUMBERS * (filled() - count(Gaps::isNoNumber))
         && !hasCodes;
   }

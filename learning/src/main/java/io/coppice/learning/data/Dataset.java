@@ -507,6 +507,7 @@ public final class Dataset {
   public List<Double> shares(List<String> classes) {
     Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::at));
     return classes.stream()
+        .map(Notation::composed)
         .map(name -> Moments.rounded((double) counts.getOrDefault(name, 1L) / size(), 3))
         .toList();
   }

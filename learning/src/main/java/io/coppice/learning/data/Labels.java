@@ -164,7 +164,8 @@ record Labels(
   /** The same labels with the numbers of a run, which may lack some of these classes. */
   Labels numberedAs(List<String> names) {
     check();
-    float[] numbers = floats(classes.size(), c -> names.indexOf(classes.get(c).name()));
+    List<String> known = names.stream().map(Notation::composed).toList();
+    float[] numbers = floats(classes.size(), c -> known.indexOf(classes.get(c).name()));
     return new Labels(ids, classes, numbers, ones(numbers.length), Optional.empty(), "");
   }
 

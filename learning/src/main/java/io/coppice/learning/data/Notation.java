@@ -1,6 +1,7 @@
 package io.coppice.learning.data;
 
 import java.math.BigDecimal;
+import java.text.Normalizer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -28,7 +29,8 @@ enum Notation {
     String mark = "[" + thousands + " '’\\u00a0\\u202f]";
     this.form =
         Pattern.compile(
-            UNIT
+            "(?:[<>≤≥]=?)?"
+                + UNIT
                 + "([-+\u2212]?)"
                 + UNIT
                 + "((?:[1-9]\\d{0,2}(?:"
@@ -39,6 +41,16 @@ enum Notation {
                 + decimal
                 + "](\\d*))?([eE][-+]?\\d{1,3})?"
                 + UNIT);
+  }
+
+  /** Some systems write a letter with an accent as one character, others as two. */
+  static String composed(String text) {
+    return Normalizer.normalize(text, Normalizer.Form.NFC);
+  }
+
+  /** Whether a cell starts like {@code <2.0}. */
+  static boolean isLimit(String text) {
+    return !text.isEmpty() && "<>≤≥".indexOf(text.charAt(0)) >= 0;
   }
 
   /** A number as the name of a class or category: 3.0 is 3. */

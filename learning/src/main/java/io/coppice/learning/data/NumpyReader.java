@@ -117,7 +117,8 @@ final class NumpyReader {
     Labels.Builder classes = new Labels.Builder();
     for (int i = 0; i < shape[0]; i++) {
       int sample = i;
-      String name = labels.entrySize() == 1 ? labels.text(i) : position(labels, i);
+      String name =
+          labels.entrySize() == 1 ? Notation.composed(labels.text(i)) : position(labels, i);
       classes.add(name, () -> labels.where() + "[" + sample + "]: ");
     }
     return dataset(samples, samples.isBytes() ? classes.build() : classes.build().orNumbers());

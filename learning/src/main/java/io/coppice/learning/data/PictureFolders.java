@@ -5,7 +5,6 @@ import static io.coppice.learning.Preconditions.format;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -87,11 +86,9 @@ final class PictureFolders {
       return !pictures.isEmpty() || !folders.isEmpty();
     }
 
-    /** In one line. Some systems write an umlaut as two characters, others as one. */
+    /** In one line. */
     String name() {
-      return Normalizer.normalize(path.getFileName().toString(), Normalizer.Form.NFC)
-          .strip()
-          .replaceAll("\\R", " ");
+      return Notation.composed(path.getFileName().toString()).strip().replaceAll("\\R", " ");
     }
 
     /** Follows single folders downwards, but not into the folder of a class. */

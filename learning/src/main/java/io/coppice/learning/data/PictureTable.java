@@ -45,8 +45,8 @@ final class PictureTable {
   private static Map<String, Path> byName(PictureFolders folders) {
     Map<String, Path> pictures = new HashMap<>();
     for (Path picture : folders.pictures()) {
-      String name = picture.getFileName().toString();
-      pictures.put(folders.relative(picture).replace('\\', '/'), picture);
+      String name = Notation.composed(picture.getFileName().toString());
+      pictures.put(Notation.composed(folders.relative(picture)).replace('\\', '/'), picture);
       pictures.putIfAbsent(name, picture);
       pictures.putIfAbsent(name.replaceFirst("\\.[^.]+$", ""), picture);
     }

@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** Compares a partner's table with the columns of a run, to find other units and other words. */
 final class RunDoubts {
@@ -51,7 +52,7 @@ final class RunDoubts {
 
   /** Others may read an agent's log, so this shows none of its words. */
   private static void compare(Feature.Category run, Column column, Notes doubts) {
-    int unknown = column.count(word -> !run.values().contains(word));
+    int unknown = column.count(Predicate.not(run.composed()::contains));
     if (unknown > MANY_UNKNOWN * column.size()) {
       doubts.add(
           "%s: the run does not know %,d of %,d values. It knows %s.",

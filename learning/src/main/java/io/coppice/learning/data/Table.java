@@ -101,7 +101,8 @@ final class Table {
     return List.copyOf(columns.values());
   }
 
-  Optional<Column> find(String name) {
+  Optional<Column> find(String title) {
+    String name = Notation.composed(title);
     Stream<String> alike = columns.keySet().stream().filter(name::equalsIgnoreCase);
     return Optional.ofNullable(columns.get(name)).or(() -> alike.findFirst().map(columns::get));
   }
@@ -169,7 +170,10 @@ final class Table {
     targets.clear();
     for (String title : header) {
       String name =
-          find(title).map(Column::name).filter(own -> !header.contains(own)).orElse(title);
+          find(title)
+              .map(Column::name)
+              .filter(own -> !header.contains(own))
+              .orElse(Notation.composed(title));
       // Pandas writes the index of its rows as a first column without a name.
       String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
       targets.add(all.computeIfAbsent(key, this::newColumn));
@@ -247,8 +251,9 @@ final class Table {
    */
   void add(int position, String text, float number) {
     Column target = targets.get(position);
-    boolean isGap = gaps.contain(text, number);
-    target.add(isGap ? "" : text, isGap || Float.isInfinite(number) ? Float.NaN : number);
+    String word = Float.isNaN(number) ? Notation.composed(text) : text;
+    boolean isGap = gaps.contain(word, number);
+    target.add(isGap ? "" : word, isGap || Float.isInfinite(number) ? Float.NaN : number);
   }
 
   /**
@@ -286,6 +291,13 @@ final class Table {
     checkNamed("keep", options.keep());
     if (!pictures.isEmpty()) {
       return PictureTable.read(this);
+    }
+    for (Column column : columns()) {
+      if (column.limits() > 0 && column.isNumber()) {
+        notes.add(
+            "%s: %,d of %,d values are below or above a limit. They count as the limit.",
+            column.name(), column.limits(), rows);
+      }
     }
     IntStream.Builder starts = IntStream.builder();
     for (int p = 0; p < parts.size(); p++) {

@@ -49,7 +49,7 @@ record TableInputs(
           table.file(), column.name(), category.values().size());
     }
     return column.dictionary().stream()
-        .mapToInt(category.values()::indexOf)
+        .mapToInt(category.composed()::indexOf)
         .map(known -> known < 0 ? category.values().size() : known)
         .toArray();
   }

@@ -403,7 +403,7 @@ record TableLayout(
 
     private List<String> names(int line) {
       return lines.get(line).cells().stream()
-          .map(name -> name.replaceAll("\\s+", " ").strip())
+          .map(name -> Notation.composed(name).replaceAll("\\s+", " ").strip())
           .limit(width)
           .toList();
     }

@@ -102,7 +102,7 @@ record TableOptions(
       ObjectNode entries =
           MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
       label.ifPresent(name -> entries.put("label", name));
-      return MAPPER.treeToValue(entries, TableOptions.class);
+      return MAPPER.readValue(Notation.composed(entries.toString()), TableOptions.class);
     } catch (JsonMappingException e) {
       throw new DataFormatException(e, "%s: %s", file, problem(e));
     } catch (YAMLException e) {

@@ -98,6 +98,7 @@ class PeoplesTablesTest {
           Indian                  ~ UTF-8        ~ price,size,label/"12,34,567",0.5,a            ~ 1234567, 0.5 ~
           units                   ~ UTF-8        ~ price,size,label/$5.5,-12 %,a                 ~ 5.5, -12    ~
           some per cent           ~ UTF-8        ~ rate,size,label/0.5,1,a/50%,1,a/0.5,1,a/50%,1,a/0.5,1,a/0.6,1,a  ~ 0.5, 1 ~ Only some numbers of rate have a percent sign
+          limits                  ~ UTF-8        ~ crp;size;label/< 0,5 mg;1;a/2,5 mg;1;a        ~ 0.5, 1      ~ crp: 1 of 31 values are below or above a limit.
           other units             ~ UTF-8        ~ height;size;label/1,85 m;-3 °C;a              ~ 1.85, -3    ~
           proof for thousands     ~ UTF-8        ~ price;size;label/950;1;a/1.850;2;a            ~ 950, 1      ~
           proof for decimals      ~ UTF-8        ~ price;size;label/1.850;1;a/1850;2;a           ~ 1.85, 1     ~
@@ -170,6 +171,7 @@ class PeoplesTablesTest {
           home, sea, home         ~ category
           x, , x                  ~ category
           01067, 10115            ~ category
+          <50, >=50               ~ category
           agree, -, 1             ~ category
           7, 7                    ~ one value only
           , ?                     ~ empty
@@ -283,5 +285,26 @@ class PeoplesTablesTest {
     Files.writeString(directory.resolve("data.yaml"), "label: price\nranges: [230000, 370000]\n");
     assertThat(Datasets.parts(file, Optional.empty()).train().spec().classes())
         .containsExactly("230000 to 370000", "below 230000", "from 370000");
+  }
+
+  @Test
+  void accentsFitARunInEitherForm() throws IOException {
+    List<String> forms = List.of("caf\u00e9", "cafe\u0301");
+    for (int i = 0; i < 2; i++) {
+      String word = forms.get(i);
+      Path file =
+          Files.writeString(
+              directory.resolve("a.csv"), "@ 1,label\n@,@\n".replace("@", forms.get(1 - i)));
+      DataSpec run =
+          DataSpec.ofTable(
+              Optional.empty(),
+              List.of("tea", word),
+              List.of(new Feature.Category(word + " 1", List.of(word))));
+      Dataset data = Datasets.open(file, Split.TRAIN).fit(run);
+      float[] inputs = new float[2];
+      data.copyImage(0, inputs, 0);
+      assertThat(inputs).containsExactly(1, 0);
+      assertThat(data.label(0)).isEqualTo(1);
+    }
   }
 }
