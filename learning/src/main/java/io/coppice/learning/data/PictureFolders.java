@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -36,6 +39,11 @@ final class PictureFolders {
   /** Each pixel of such a picture has a class. */
   private static final String MASKS =
       "(?i)(.*[-_ ])?(masks?|annotations?|segmentations?|ground.?truth)";
+
+  /** What the name of a mask adds to that of its picture. */
+  private static final Pattern MASK =
+      Pattern.compile(
+          "(?i)^(mask|seg|gt)[-_ ]|[-_ .]?(masks?|seg|segmentation|annotation|label|gt)(_?\\d)?$");
 
   /**
    * A folder.
@@ -124,6 +132,25 @@ final class PictureFolders {
       return Stream.concat(pictures.stream(), folders.stream().flatMap(Folder::allPictures));
     }
 
+    /** The pictures of a class that are named after another one, and marked as its mask. */
+    Set<Path> masks() {
+      Map<Boolean, List<Path>> marked =
+          allPictures().collect(Collectors.partitioningBy(this::isMarked));
+      Set<String> stems = marked.get(false).stream().map(Folder::stem).collect(Collectors.toSet());
+      return marked.get(true).stream()
+          .filter(mask -> stems.contains(MASK.matcher(stem(mask)).replaceFirst("")))
+          .collect(Collectors.toSet());
+    }
+
+    private boolean isMarked(Path picture) {
+      return MASK.matcher(stem(picture)).find()
+          || path.relativize(picture.getParent()).toString().matches(MASKS);
+    }
+
+    static String stem(Path file) {
+      return file.getFileName().toString().replaceFirst("\\.[^.]+$", "");
+    }
+
     /** Files and folders of a kind, at any depth. */
     Stream<Path> all(Function<Folder, List<Path>> kind) {
       return Stream.concat(
@@ -188,15 +215,23 @@ final class PictureFolders {
   /** Reads parts that have a folder for each class. */
   private Dataset read(List<Folder> parts) {
     List<Pictures.Sample> samples = new ArrayList<>();
+    Set<Path> masks = new TreeSet<>();
     for (Folder part : parts) {
       List<Folder> classes = part.inmost().classes();
       checkAreClasses(part, classes);
       checkLevels(classes);
       for (Folder folder : classes) {
-        folder.allPictures().map(path -> sample(path, folder.name())).forEach(samples::add);
+        masks.addAll(folder.masks());
+        folder
+            .allPictures()
+            .filter(path -> !masks.contains(path))
+            .map(path -> sample(path, folder.name()))
+            .forEach(samples::add);
       }
     }
-    return Pictures.read(samples, Optional.empty(), Optional.empty());
+    Notes notes = new Notes();
+    leftOut("mask%s", List.copyOf(masks), notes);
+    return Pictures.read(samples, Optional.empty(), Optional.empty()).noting(notes.list());
   }
 
   private Pictures.Sample sample(Path path, String className) {
@@ -242,7 +277,9 @@ final class PictureFolders {
   private void checkLevels(List<Folder> classes) {
     Map<String, Folder> seen = new HashMap<>();
     for (Folder folder : classes) {
-      if (folder.folders.size() > 1 || !folder.pictures.isEmpty()) {
+      boolean hasMasks = folder.folders.stream().anyMatch(inner -> inner.name().matches(MASKS));
+      if ((folder.folders.size() > 1 || !folder.pictures.isEmpty())
+          && (!hasMasks || folder.masks().isEmpty())) {
         for (Folder inner : folder.folders) {
           Folder other = seen.putIfAbsent(inner.name(), folder);
           if (other != null) {

@@ -90,6 +90,8 @@ class PeoplesPicturesTest {
           training set/cat/1.png, training set/dog/1.png, test set/cat/1.png | cat, dog          |
           cat/siamese/1.png, cat/persian/1.png, dog/pug/1.png, dog/2.png     | cat, dog          |
           cat/images/1.png, dog/images/1.png                                 | cat, dog          |
+          cat/1.JPG, cat/1_mask_2.png, cat/seg-1.png, with_mask/1_mask.png   | cat, with_mask    | Left out: 2 masks (1_mask_2.png, seg-1.png).
+          a/images/1.png, a/masks/1.png, b/images/2.png, b/masks/2.png       | a, b              | Left out: 2 masks (1.png, 2.png).
           ill/1.png                                                          | ill               |
           images_1/1.png, images_2/2.png, names.csv                          | cat, dog          | Left out: 1 of 3 rows, because there are no pictures 3.png.
           images/1.png, images/2.png, names.csv                              | cat, dog          | Left out: 1 of 3 rows, because there are no pictures 3.png.
