@@ -35,6 +35,16 @@ record ClassColumn(Optional<Column> column, String remark) {
    */
   static ClassColumn of(Table table, Optional<String> name) {
     Optional<String> wanted = table.options().label().or(() -> name).or(table::marked);
+    boolean isFound =
+        wanted.map(List::of).orElse(USUAL).stream().anyMatch(n -> table.find(n).isPresent());
+    if (!isFound
+        && !table.classLines().isEmpty()
+        && table.columns().stream().noneMatch(ClassColumn::isPossible)) {
+      return unknown(
+          "%s: The table seems to lie on its side, with the classes in this line. Save it with a"
+              + " row for each sample. If it has that, choose the column with --label.",
+          table.classLines().getFirst());
+    }
     if (wanted.isPresent()) {
       Optional<Column> found = table.find(wanted.get());
       return found.isPresent()

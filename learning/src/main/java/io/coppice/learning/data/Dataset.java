@@ -487,6 +487,7 @@ public final class Dataset {
   public Proposal proposal() {
     Notes told = new Notes();
     List<String> classes = target().isPresent() ? List.of() : labels.names();
+    Labels.noteCombined(classes, told);
     if (pixels instanceof Pictures pictures) {
       pictures.review(classes, told);
     }

@@ -95,27 +95,30 @@ public final class Datasets {
    * @throws DataFormatException as {@link #open} does
    */
   public static Parts parts(Path path, Optional<String> label) {
-    return reading(
-        path,
-        () -> {
-          DataSource source = DataSource.at(path, label);
-          Dataset found = source.train().get();
-          Optional<Dataset> test = source.test().map(Supplier::get);
-          Dataset train = test.map(found::withLabelMissingIn).orElse(found).labelled();
-          if (train.classes() < 2 && train.target().isEmpty()) {
-            throw new DataFormatException(
-                path + " has samples of a single class; a network needs at least two to learn.");
-          }
-          if (test.isEmpty()) {
-            return holdOut(path, train);
-          }
-          Optional<String> column =
-              train.rows().flatMap(rows -> rows.classes().column()).map(Column::name);
-          Dataset labelled = test.get().labelledBy(column, train.target());
-          return labelled.hasClasses()
-              ? new Parts(train, labelled.labelled(), false)
-              : holdOut(path, train.noting(List.of(unlabelled(labelled))));
-        });
+    return reading(path, () -> parts(path, DataSource.at(path, label)));
+  }
+
+  private static Parts parts(Path path, DataSource source) {
+    Dataset found = source.train().get();
+    Optional<Dataset> test = source.test().map(Supplier::get);
+    Dataset train = test.map(found::withLabelMissingIn).orElse(found).labelled();
+    if (train.classes() < 2 && train.target().isEmpty()) {
+      throw new DataFormatException(
+          path + " has samples of a single class; a network needs at least two to learn.");
+    }
+    if (test.isEmpty()) {
+      return holdOut(path, train);
+    }
+    Optional<String> column =
+        train.rows().flatMap(rows -> rows.classes().column()).map(Column::name);
+    Dataset labelled = test.get().labelledBy(column, train.target());
+    // Competitions hide the labels behind one value, such as -1.
+    Set<String> names = labelled.classNames();
+    boolean isForeign = train.target().isPresent() || !train.classNames().containsAll(names);
+    boolean areHidden = names.size() == 1 && labelled.size() > 1 && isForeign;
+    return labelled.hasClasses() && !areHidden
+        ? new Parts(train, labelled.labelled(), false)
+        : holdOut(path, train.noting(List.of(unlabelled(labelled))));
   }
 
   /** Readers check their input. This turns every other failure into a sentence. */

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.IntToDoubleFunction;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -211,6 +212,28 @@ record Labels(
     IntStream samples = IntStream.range(0, ids.length).filter(this::isLabelled);
     return scaledBy(
         Moments.target(samples.mapToDouble(i -> Double.parseDouble(name(i))).toArray()));
+  }
+
+  /** Warns of classes such as {@code scab|rust}, which are made of others. */
+  static void noteCombined(List<String> classes, Notes notes) {
+    Set<String> all =
+        classes.stream().map(name -> String.join(" ", parts(name))).collect(Collectors.toSet());
+    for (String name : classes) {
+      long known = parts(name).stream().filter(all::contains).count();
+      if (known > 1 || name.contains("|")) {
+        notes.add(
+            "The label seems to hold several classes, as in '%s'. Coppice learns one class per"
+                + " sample, so each combination counts as one. Make a label for one of them.",
+            name);
+        return;
+      }
+    }
+  }
+
+  private static List<String> parts(String name) {
+    return List.of(
+        name.replaceAll("[\\[\\]'\"]", "")
+            .split(name.matches(".*[;,+&/].*") ? " *[;,+&/] *" : " +"));
   }
 
   /** How many of some samples each class has. */

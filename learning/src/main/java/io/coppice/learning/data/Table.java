@@ -63,6 +63,8 @@ final class Table {
   /** Columns that the files mark as classes. */
   private final Set<String> marked = new HashSet<>();
 
+  private final List<String> classLines = new ArrayList<>();
+
   Table(TableOptions options, boolean mayNamePictures) {
     this.mayNamePictures = mayNamePictures;
     this.gaps = Gaps.with(options.gaps());
@@ -76,6 +78,11 @@ final class Table {
   /** What people should know about how the table was read. */
   Notes notes() {
     return notes;
+  }
+
+  /** Places of lines that look like the classes of a table on its side. */
+  List<String> classLines() {
+    return classLines;
   }
 
   List<PictureFile> pictures() {

@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.ToLongFunction;
@@ -27,6 +28,7 @@ import java.util.stream.Stream;
  * @param units that follow the numbers of each column, such as "cm"; empty for most
  * @param skipped lines before the first row of data
  * @param noRows numbers of the lines below that hold something else than data
+ * @param classLine a line with few different cells, like the classes of a table on its side
  */
 record TableLayout(
     Lines lines,
@@ -34,7 +36,8 @@ record TableLayout(
     List<String> header,
     List<String> units,
     long skipped,
-    Set<Long> noRows) {
+    Set<Long> noRows,
+    Optional<Long> classLine) {
 
   /** A first line for Excel: {@code sep=;}. */
   private static final Pattern SEPARATOR = Pattern.compile("(?i)sep=.?");
@@ -235,7 +238,15 @@ record TableLayout(
               file, unique.get(c));
         }
       }
-      return new TableLayout(source, notation, unique, units, isNamed ? named + 1 : top, noRows);
+      Optional<Long> classLine =
+          lines.stream().filter(Finder::hasClasses).map(Line::number).findFirst();
+      return new TableLayout(
+          source, notation, unique, units, isNamed ? named + 1 : top, noRows, classLine);
+    }
+
+    private static boolean hasClasses(Line line) {
+      List<String> cells = line.cells().stream().skip(1).filter(cell -> !cell.isBlank()).toList();
+      return different(cells) > 1 && 4 * different(cells) <= cells.size();
     }
 
     /** Looks at all cells, and returns the lines that repeat the first one. */

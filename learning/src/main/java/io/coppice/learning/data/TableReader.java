@@ -38,6 +38,7 @@ final class TableReader {
     try {
       TableLayout layout = layout(file, options, table.notes());
       table.begin(file, file + ":", layout.header());
+      layout.classLine().ifPresent(line -> table.classLines().add(file + ":" + line));
       try (Stream<Line> lines = layout.lines().read()) {
         lines.skip(layout.skipped()).forEach(line -> row(line, layout, table));
       }
