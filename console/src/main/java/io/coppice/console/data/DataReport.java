@@ -5,6 +5,7 @@ import static io.coppice.run.user.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.TextTable;
+import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
@@ -13,6 +14,8 @@ import io.coppice.learning.data.PictureFormat;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.settings.SumRules;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -20,6 +23,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.yaml.snakeyaml.DumperOptions;
 import org.yaml.snakeyaml.Yaml;
 
@@ -45,16 +50,25 @@ public final class DataReport {
   /** Prints classes, columns or a picture, and the command that trains on the data. */
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
-    Proposal proposal = data.proposal();
-    DataSpec spec = proposal.spec();
+    DataSpec spec = data.spec();
+    boolean needsMlp = data.height() > 1 && !fits("lenet5", data);
+    RunDraft draft = new RunDraft();
+    label.ifPresent(column -> draft.option("--label", "data.label", column));
+    List<String> notes =
+        LocalData.rehearse(path, parts, needsMlp ? draft.orElse("model.network", "mlp") : draft);
     out.printf(
         "%s: %s samples for training and %s for tests%s%n",
         path,
         count(data.size()),
         count(parts.test().size()),
         spec.target().isPresent() ? "" : ", in " + spec.classes().size() + " classes");
-    parts.notes().forEach(out::println);
-    proposal.notes().forEach(out::println);
+    notes.forEach(out::println);
+    Stream<Dataset> own = parts.isHeldOut() ? Stream.of(data, parts.test()) : Stream.of(data);
+    printIfFew(
+        own.flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::person))
+            .distinct()
+            .count(),
+        out);
     out.println();
     printLabels(data, spec, out);
     if (data.height() > 1) {
@@ -67,12 +81,20 @@ public final class DataReport {
     } else {
       printColumns(spec.columns());
     }
-    String model = data.height() == 1 || fits("lenet5", data) ? "" : " --model mlp";
+
     out.printf(
         "%nTo train on it:%n  ./coppice demo --data %s%s%s%n",
         quoted(path.toString()),
         label.map(column -> " --label " + quoted(column)).orElse(""),
-        model);
+        needsMlp ? " --model mlp" : "");
+  }
+
+  private static void printIfFew(long people, PrintWriter out) {
+    if (people < SumRules.LEAST_SAMPLES) {
+      out.printf(
+          "There are %d different people or samples. A private run needs %d of each partner.%n",
+          people, SumRules.LEAST_SAMPLES);
+    }
   }
 
   /** As a shell needs it. */
@@ -84,6 +106,7 @@ public final class DataReport {
   public static void printFit(Path path, Dataset fitted, Path file, PrintWriter out) {
     out.printf("%s fits %s.%n", path, file);
     fitted.notes().forEach(out::println);
+    printIfFew(fitted.people(), out);
     out.println();
     printLabels(fitted, fitted.spec(), out);
     out.printf(

@@ -73,7 +73,7 @@ public final class Demo {
     data.prepare("--dir", options.directory, openLogFile);
     DiskSpace.warning("--dir", options.directory, List.of(run.build()))
         .ifPresent(w -> say("%s", w));
-    data.notes().forEach(note -> say("%s", note));
+    data.notes(run.build()).forEach(note -> say("%s", note));
     warnOfFewSamples(shares, run.getTraining().getBatchSize());
     DataDefaults.explain(data.choices(), out);
     Interruptible.run(

@@ -12,6 +12,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.WholeFile;
@@ -23,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -51,6 +53,7 @@ public final class LocalData {
   private final Partitioner partitioner;
   private final Dataset train;
   private final Dataset test;
+  private final boolean isHeldOut;
   private final DeviceLink link;
   private final Proposal proposal;
   private final List<String> notes;
@@ -65,6 +68,24 @@ public final class LocalData {
    * @throws UserError naming the option that is wrong
    */
   public LocalData(Options options, RunDraft draft) {
+    this(options, draft, () -> Datasets.parts(options.path(), DataDefaults.label(draft)));
+  }
+
+  /**
+   * Prepares a demo on data that was read before, but does not train.
+   *
+   * @return what the demo would say about the data
+   * @throws UserError if the demo would stop
+   */
+  public static List<String> rehearse(Path path, Datasets.Parts parts, RunDraft draft) {
+    LocalData data =
+        new LocalData(new Options(path, 1, Optional.empty(), Optional.empty()), draft, () -> parts);
+    TrainingRun run = data.suit(draft).complete().build();
+    data.share(run);
+    return data.notes(run);
+  }
+
+  private LocalData(Options options, RunDraft draft, Supplier<Datasets.Parts> reader) {
     this.options = options;
     if (options.testEvery() < 1) {
       throw UserError.badInput(
@@ -78,16 +99,18 @@ public final class LocalData {
             .link()
             .map(speed -> UserError.reading("--link", () -> DeviceLink.limited(speed)))
             .orElse(DeviceLink.LOCAL);
-    Datasets.Parts parts =
-        UserError.reading(
-            "--data", () -> Datasets.parts(options.path(), DataDefaults.label(draft)));
+    Datasets.Parts parts = UserError.reading("--data", reader::get);
     Dataset found = DataDefaults.shaped(parts.train(), draft);
     Dataset all = parts.test();
+    this.isHeldOut = parts.isHeldOut();
     this.test =
         all.subset(
             IntStream.iterate(0, i -> i < all.size(), i -> i + options.testEvery()).toArray());
     boolean hasDefaults = DataDefaults.exist(found, samples(parts));
-    this.partition = options.partition().orElse(hasDefaults ? "iid" : "dirichlet:0.5");
+    // Few groups cannot be shared unevenly, and numbers have no classes to share.
+    int groups = found.groups().length;
+    boolean isEven = hasDefaults || found.target().isPresent() || 2 * groups <= found.size();
+    this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     this.partitioner = UserError.reading("--partition", () -> Partitioners.parse(partition));
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));
     this.choices = hasDefaults ? choices(parts, draft) : List.of();
@@ -101,7 +124,7 @@ public final class LocalData {
 
   private List<Choice> choices(Datasets.Parts parts, RunDraft draft) {
     int rows = samples(parts);
-    Choice agents = DataDefaults.agents(rows);
+    Choice agents = DataDefaults.agents(rows, train.groups().length);
     String expected = draft.text(agents.key()).orElse(agents.value());
     int count = expected.matches("[1-9]\\d{0,8}") ? Integer.parseInt(expected) : 1;
     return Stream.concat(
@@ -110,9 +133,15 @@ public final class LocalData {
         .toList();
   }
 
-  /** What a person should know about the data, in sentences. */
-  public List<String> notes() {
-    return notes;
+  /** What a person should know about the data in a run, in sentences. */
+  public List<String> notes(TrainingRun run) {
+    // A small held-out part differs by chance, which is no reason to doubt its units.
+    Stream<String> fitted =
+        isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).fit(test).notes().stream();
+    return Stream.concat(
+            notes.stream(),
+            fitted.filter(note -> !notes.contains(note)).map(note -> "Test data: " + note))
+        .toList();
   }
 
   /** Settings that nobody gave and that follow from the data. */
@@ -173,7 +202,21 @@ public final class LocalData {
         UserError.reading("--partition", () -> partitioner.split(train, expected, run.getSeed()))) {
       agents.add(new AgentData(train.subset(share), Optional.empty(), initialPruning));
     }
+    if (definition.isPrivate()) {
+      checkPeople(agents);
+    }
     return agents;
+  }
+
+  /** Otherwise agents would refuse, and the run would wait for them. */
+  private static void checkPeople(List<AgentData> agents) {
+    int fewest = agents.stream().mapToInt(agent -> agent.train().people()).min().orElseThrow();
+    if (fewest < SumRules.LEAST_SAMPLES) {
+      throw UserError.badInput(
+          "An agent would have %d different people or samples, but a private run needs %d; use"
+              + " --no-privacy.",
+          fewest, SumRules.LEAST_SAMPLES);
+    }
   }
 
   private String noun() {

@@ -177,11 +177,18 @@ public final class DataDefaults {
     return data.height() == 1 || samples < SMALL;
   }
 
-  /** Number of agents that share a table in one process. */
-  public static Choice agents(int rows) {
-    return rows < SMALL
-        ? new Choice("agents.expected", "3", "fewer than 1,000 rows")
-        : new Choice("agents.expected", "10", "at least 1,000 rows");
+  /**
+   * Number of agents that share a table in one process.
+   *
+   * @param groups of samples that stay together; each agent needs one
+   */
+  public static Choice agents(int rows, int groups) {
+    int usual = rows < SMALL ? 3 : 10;
+    String reason = rows < SMALL ? "fewer than 1,000 rows" : "at least 1,000 rows";
+    return new Choice(
+        "agents.expected",
+        String.valueOf(Math.min(usual, groups)),
+        groups < usual ? "one for each group of samples" : reason);
   }
 
   /**
@@ -192,7 +199,10 @@ public final class DataDefaults {
    * @param ofAgent rows of each agent
    */
   public static List<Choice> training(Dataset data, int rows, int ofAgent) {
-    int batch = ofAgent < 100 ? 10 : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
+    int batch =
+        ofAgent < 100
+            ? Math.clamp(data.size(), 1, 10)
+            : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
     int steps = Math.clamp(ofAgent / batch, 20, 50);
     String size = String.format("%,d samples per agent", ofAgent);
     return List.of(

@@ -42,8 +42,8 @@ class DataDefaultsTest {
   void trainingFollowsFromTheSizeOfATable(
       int rows, int ofAgent, String agents, String batch, String steps, String rounds)
       throws IOException {
-    assertThat(DataDefaults.agents(rows).value()).isEqualTo(agents);
-    assertThat(DataDefaults.training(table(2), rows, ofAgent))
+    assertThat(DataDefaults.agents(rows, rows).value()).isEqualTo(agents);
+    assertThat(DataDefaults.training(table(10), rows, ofAgent))
         .extracting(DataDefaults.Choice::value)
         .containsExactly("mlp", batch, steps, rounds, "false");
   }

@@ -1,0 +1,81 @@
+package io.coppice.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.run.LogData;
+import io.coppice.run.draft.RunDraft;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Data that would give results that look too good, or that are easy to misread. */
+class MisleadingDataTest {
+
+  private static final Path CASES = Path.of("src", "test", "resources", "cases");
+
+  @TempDir private Path directory;
+
+  /** The check prepares a demo, so it fails if the demo would not start. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '~',
+      quoteCharacter = '`',
+      useHeadersInDisplayName = true,
+      textBlock =
+          """
+          case                     ~ trains ~ told                                              ~ never
+          several-rows-per-patient ~ true   ~ same patient stay together, in 40 groups          ~ P001
+          several-rows-per-number  ~ true   ~ There are 40 different people                     ~ do not stay
+          rare-rows-copied         ~ true   ~ Equal samples stay together                       ~
+          filtered-rows            ~ true   ~ Left out: __index_level_0__ (counts the rows)     ~
+          masks-beside-pictures    ~ true   ~ Left out: 16 masks                                ~
+          five-channels            ~ true   ~ samples of 5 x 12 x 10                            ~
+          accents-in-two-forms     ~ true   ~ in 2 classes                                      ~
+          below-the-limit          ~ true   ~ They count as the limit                           ~ Left out
+          split-column             ~ true   ~ Left out: split (marks training and test rows)    ~ --label split
+          several-labels-in-a-cell ~ true   ~ The label seems to hold several classes           ~
+          hidden-test-labels       ~ true   ~ test.csv has no usable labels, so it is left out  ~
+          eleven-pictures          ~ true   ~ 9 samples for training                            ~
+          recordings-per-class     ~ false  ~ into one table, with a column for the class       ~
+          genes-in-rows            ~ false  ~ matrix.csv:2: The table seems to lie on its side  ~ GSM
+          """)
+  void isReadRightOrRefused(String name, boolean trains, String told, String never) {
+    CommandRun run = CommandRun.of("data", "check", CASES.resolve(name).toString());
+    assertThat(run.out() + run.err()).contains(told);
+    assertThat(run.exitCode()).isEqualTo(trains ? 0 : Coppice.BAD_INPUT);
+    if (never != null) {
+      assertThat(run.out() + run.err()).doesNotContain(never);
+    }
+  }
+
+  @Test
+  void picturesInTheShapeOfCifarAreNotScaledLikeIt() throws IOException {
+    CommandRun run =
+        CommandRun.of("data", "check", CASES.resolve("ten-colours").toString(), "--definition");
+    Path file = Files.writeString(directory.resolve("run.yaml"), run.out());
+    assertThat(LogData.read(new RunDraft().file(file).complete().build()).scaling())
+        .isEqualTo(PixelScaling.none(3));
+  }
+
+  @Test
+  void theCheckFitsTheTestData() throws IOException {
+    Files.writeString(directory.resolve("train.csv"), "x,label\n" + "1,a\n2,b\n".repeat(10));
+    Files.writeString(directory.resolve("test.csv"), "x,label\n3,a\n4,c\n");
+    assertThat(CommandRun.of("data", "check", directory.toString()).err())
+        .contains("test.csv:3: There is no class 'c'");
+  }
+
+  @Test
+  void aPrivateDemoCountsPeople() {
+    String visits = CASES.resolve("several-rows-per-patient").toString();
+    assertThat(
+            CommandRun.of("demo", "--data", visits, "--privacy", "--dir", directory.toString())
+                .err())
+        .contains("An agent would have 10 different people");
+  }
+}
