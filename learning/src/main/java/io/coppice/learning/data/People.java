@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntToLongFunction;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -21,6 +22,10 @@ final class People {
 
   /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
   private static final int BLOCKS = 50;
+
+  private static final Pattern IN_PATH =
+      Pattern.compile(
+          "(?i)(?<![a-z0-9])(patient|person|subject|sub|user|case|machine|p)[-_ ]?\\d+");
 
   private final Optional<Table> table;
   private final int[] rows;
@@ -38,20 +43,30 @@ final class People {
   /**
    * @param rows the last row of each sample in its table
    * @param content a hash of each sample's values
-   * @param label keeps nothing together, even if its classes are people
+   * @param names best first
    */
-  People(int[] rows, IntToLongFunction content, Optional<Table> table, Optional<Column> label) {
+  People(int[] rows, IntToLongFunction content, Optional<Table> table, List<Column> names) {
     this.table = table;
     this.rows = rows;
     this.content = content;
-    this.names = table.stream().flatMap(Table::names).filter(c -> c != label.orElse(null)).toList();
+    this.names = names;
     this.person = names.stream().filter(this::namesPeople).findFirst();
   }
 
   /** For samples of {@code size} values without a table. */
   static People of(Pixels pixels, int samples, int size) {
     IntToLongFunction content = sample -> hash(pixels, sample, size);
-    return new People(new int[samples], content, Optional.empty(), Optional.empty());
+    return new People(new int[samples], content, Optional.empty(), List.of());
+  }
+
+  /** A column with the names in paths such as {@code patient7/1.png}, one for each row. */
+  static Column inPaths(Stream<String> paths) {
+    Column column = new Column("person in the file's path", true);
+    column.setRole(Role.THINGS);
+    paths
+        .map(IN_PATH::matcher)
+        .forEach(name -> column.add(name.find() ? name.group() : "", Float.NaN));
+    return column;
   }
 
   private static long hash(Pixels pixels, int sample, int size) {
@@ -101,11 +116,14 @@ final class People {
       boolean areNamed = false;
       for (Column column : names) {
         if (column.different() > 1 && column.different() < column.filled()) {
-          areNamed |= join("Rows with the same " + column.name(), sample -> name(column, sample));
+          areNamed |=
+              join("Samples with the same " + column.name(), sample -> name(column, sample));
           notes.addIf(column.gaps() > 0, "%,d rows have no %s.", column.gaps(), column.name());
         }
       }
-      notes.addIf(areNamed, "For another column, write 'together: COLUMN' in data.yaml.");
+      notes.addIf(
+          areNamed && table.isPresent(),
+          "For another column, write 'together: COLUMN' in data.yaml.");
       if (!areNamed && table.isPresent() && table.get().options().window() > 1) {
         join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));
       }
@@ -153,7 +171,10 @@ final class People {
     Notes all = new Notes();
     notes.list().forEach(all::add);
     if (test != this) {
-      Optional<Column> theirs = person.flatMap(own -> test.table.flatMap(t -> t.any(own.name())));
+      Optional<Column> theirs =
+          person
+              .flatMap(own -> test.table.flatMap(t -> t.any(own.name())))
+              .or(() -> person.flatMap(_ -> test.names.stream().findFirst()));
       Set<Long> seen =
           IntStream.range(0, rows.length)
               .boxed()

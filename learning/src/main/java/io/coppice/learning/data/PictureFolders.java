@@ -197,9 +197,9 @@ final class PictureFolders {
   /** The pictures with their classes. If all are in one folder, they can only be predicted. */
   DataSource source() {
     if (parts.isEmpty() && inmost.classes().isEmpty()) {
-      List<Pictures.Sample> all = inmost.allPictures().map(path -> sample(path, "")).toList();
+      List<Pictures.Sample> all = inmost.allPictures().map(path -> sample(path, "", 0)).toList();
       return DataSource.unlabelled(
-          layout(inmost), () -> Pictures.read(all, Optional.empty(), Optional.empty()));
+          layout(inmost), () -> Pictures.read(all, Optional.empty(), List.of()));
     }
     List<Folder> train = parts.stream().filter(part -> part.isNamed(DataSource.TRAIN)).toList();
     List<Path> named = DataSource.forTests(parts.stream().map(Folder::path).toList());
@@ -225,17 +225,21 @@ final class PictureFolders {
         folder
             .allPictures()
             .filter(path -> !masks.contains(path))
-            .map(path -> sample(path, folder.name()))
-            .forEach(samples::add);
+            .forEach(path -> samples.add(sample(path, folder.name(), samples.size())));
       }
     }
     Notes notes = new Notes();
     leftOut("mask%s", List.copyOf(masks), notes);
-    return Pictures.read(samples, Optional.empty(), Optional.empty()).noting(notes.list());
+    // A class that is a person must not stay together.
+    boolean arePeople =
+        People.inPaths(samples.stream().map(Pictures.Sample::className)).gaps() == 0;
+    Column names = People.inPaths(samples.stream().map(sample -> sample.file().name()));
+    return Pictures.read(samples, Optional.empty(), arePeople ? List.of() : List.of(names))
+        .noting(notes.list());
   }
 
-  private Pictures.Sample sample(Path path, String className) {
-    return new Pictures.Sample(file(path, relative(path)), className, path.getParent() + ": ", 0);
+  private Pictures.Sample sample(Path path, String className, int row) {
+    return new Pictures.Sample(file(path, relative(path)), className, path.getParent() + ": ", row);
   }
 
   /** All pictures, in whatever folder they are. */

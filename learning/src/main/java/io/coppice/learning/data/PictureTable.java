@@ -66,7 +66,7 @@ final class PictureTable {
           new Pictures.Sample(table.pictures().get(row), labels.name(i), table.place(row), row));
     }
     Dataset pictures =
-        Pictures.read(samples, Optional.of(table), label.column()).noting(table.notes().list());
+        Pictures.read(samples, Optional.of(table), table.names(label)).noting(table.notes().list());
     return labels.problem().isEmpty() ? pictures : pictures.withoutClasses(labels.problem());
   }
 }

@@ -28,7 +28,7 @@ final class Pictures implements Pixels {
    *
    * @param className empty if nobody knows it
    * @param place start of a message about the sample
-   * @param row in its table, if there is one
+   * @param row in its table, and in the columns with names
    */
   record Sample(PictureFile file, String className, String place, int row) {}
 
@@ -105,10 +105,10 @@ final class Pictures implements Pixels {
   /**
    * Decodes pictures in parallel, in their usual size. Leaves out broken ones.
    *
-   * @param table that has their rows, with their classes in the column {@code label}
+   * @param names columns that name the people or things in the pictures
    * @throws DataFormatException if none is left
    */
-  static Dataset read(List<Sample> samples, Optional<Table> table, Optional<Column> label) {
+  static Dataset read(List<Sample> samples, Optional<Table> table, List<Column> names) {
     List<Size> sizes = samples.parallelStream().flatMap(Pictures::size).toList();
     Size size = usual(sizes);
     checkSize(samples.size(), 3 * size.height() * size.width());
@@ -125,7 +125,7 @@ final class Pictures implements Pixels {
     List<Sample> kept = good.stream().map(Result::sample).toList();
     long[] hashes = good.stream().mapToLong(Result::hash).toArray();
     int[] rows = kept.stream().mapToInt(Sample::row).toArray();
-    People people = new People(rows, i -> hashes[i], table, label);
+    People people = new People(rows, i -> hashes[i], table, names);
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
     return new Dataset(shape, new Pictures(kept, format, bytes, advice, null), found, people)

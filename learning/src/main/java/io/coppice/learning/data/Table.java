@@ -161,8 +161,11 @@ final class Table {
 
   /** Where a row comes from, as the start of a message. */
   String place(int row) {
-    Part part = parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
-    return part.place() + lines[row] + ": ";
+    return part(row).place() + lines[row] + ": ";
+  }
+
+  private Part part(int row) {
+    return parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
   }
 
   /**
@@ -222,11 +225,20 @@ final class Table {
     return Optional.ofNullable(all.get(name)).filter(c -> c.size() == rows && c.hasWords());
   }
 
-  /** The columns that name people or things, best first. Ignored ones count, too. */
-  Stream<Column> names() {
-    return all.values().stream()
+  /**
+   * The columns that name people or things, best first. Ignored ones count, too.
+   *
+   * @param label keeps nothing together, even if its classes are people
+   */
+  List<Column> names(ClassColumn label) {
+    Stream<String> files =
+        IntStream.range(0, parts.size() > 1 ? rows : 0)
+            .mapToObj(row -> part(row).file().getFileName().toString());
+    return Stream.concat(all.values().stream(), Stream.of(People.inPaths(files)))
         .filter(column -> column.size() == rows && column.hasWords() && column.role().isName())
-        .sorted(Comparator.comparing(Column::role).thenComparing(Column::different));
+        .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
+        .sorted(Comparator.comparing(Column::role).thenComparing(Column::different))
+        .toList();
   }
 
   private static void checkHas(Path file, Set<String> names, String name, Path other) {

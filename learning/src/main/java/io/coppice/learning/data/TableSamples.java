@@ -42,7 +42,8 @@ record TableSamples(
     Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
     List<Column> values = table.columns().stream().filter(c -> c.role() == Role.VALUES).toList();
     People people =
-        new People(rows, sample -> content(sample, values), Optional.of(table), classes.column());
+        new People(
+            rows, sample -> content(sample, values), Optional.of(table), table.names(classes));
     return new Dataset(shape, this, labels, people).noting(table.notes().list());
   }
 

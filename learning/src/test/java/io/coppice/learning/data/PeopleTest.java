@@ -177,4 +177,12 @@ class PeopleTest {
     write("a.csv", "cow,x,label", 240, i -> i % 40 + "," + i + ".5," + i % 2);
     assertThat(open(directory).proposal().notes().toString()).contains("'together: cow'");
   }
+
+  @Test
+  void aFileMayNameItsPerson() throws IOException {
+    for (int person : IntStream.range(0, 20).toArray()) {
+      write("subject" + person + ".csv", "x,label", 9, i -> person + "." + i + "," + i % 2);
+    }
+    assertStayTogether(Datasets.parts(directory, Optional.empty()));
+  }
 }

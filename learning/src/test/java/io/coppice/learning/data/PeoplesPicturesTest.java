@@ -155,6 +155,16 @@ class PeoplesPicturesTest {
   }
 
   @Test
+  void pathsMayNamePeople(@TempDir Path directory) throws IOException {
+    for (int i = 0; i < 20; i++) {
+      write("1.png", directory.resolve("%d/patient%d_%d.png".formatted(i / 10, i / 2, i % 2)));
+    }
+    Datasets.Parts parts = Datasets.parts(directory, Optional.empty());
+    assertThat(parts.train().people()).isEqualTo(8);
+    assertThat(parts.test().people()).isEqualTo(2);
+  }
+
+  @Test
   void masksAreNoClass(@TempDir Path directory) throws IOException {
     write("1.png", directory.resolve("images/1.png"));
     write("1.png", directory.resolve("masks/1.png"));
