@@ -87,7 +87,7 @@ final class People {
 
   /** How many people have each word of a column. If no column names people, it counts rows. */
   Map<String, Integer> counts(Column column) {
-    if (person.isEmpty()) {
+    if (person.isEmpty() || !column.hasWords()) {
       return column.counts();
     }
     return IntStream.range(0, rows.length)

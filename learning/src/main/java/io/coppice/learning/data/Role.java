@@ -63,8 +63,12 @@ enum Role {
   private static final String FLAG = "(?i)[01yn]|yes|no|true|false";
 
   /** P001, a hash, an address for mail, or Ann Lee. */
-  private static final String NAME =
-      "\\p{L}[\\p{L}_ #-]*\\d+|0\\d+|[0-9a-f-]{16,}|[^@]+@.+|\\p{Lu}[\\p{L}.]+,? \\p{Lu}\\S+";
+  private static final Pattern NAME =
+      Pattern.compile(
+          "\\p{L}[\\p{L}_ #-]*\\d+|0\\d+|[0-9a-f-]{16,}|[^@]+@.+|\\p{Lu}[\\p{L}.]+,? \\p{Lu}\\S+");
+
+  /** M01 is a name even among few: its zero leaves room for more. */
+  private static final String COUNTED = "\\p{L}+[-_ ]?0\\d+";
 
   private static final String DATE =
       "(\\d{4}[-/.]\\d{1,2}([-/.]\\d{1,2})?|\\d{1,2}[-/.]\\d{1,2}[-/.]\\d{2,4}"
@@ -131,8 +135,9 @@ enum Role {
 
   private static Role ofWords(Column column, String title) {
     boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
-    boolean areNames = has(column, NAME) || (isSpread(column) && !isMeasure);
-    return areNames && column.different() > FEW && !title.matches(KIND) ? THINGS : VALUES;
+    boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
+    boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
+    return (areMany || has(column, COUNTED)) && !title.matches(KIND) ? THINGS : VALUES;
   }
 
   /** Whether most rows have a value of at most a twentieth of the rows. Few categories do. */

@@ -12,6 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.Set;
 
 /**
  * Suggests what a run should do with each column of a table, and tells people what they should
@@ -96,7 +97,7 @@ final class TableReview {
       boolean isUnique = column.role().isName() && different == filled && column.hasWords();
       return Optional.of(isUnique ? "differs in every row" : column.role().reason);
     }
-    boolean areFew = different <= MOST_VALUES && LEAST_ROWS * different <= filled;
+
     if (column.isNumber() && different > 1) {
       return Optional.empty();
     }
@@ -104,11 +105,14 @@ final class TableReview {
         && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
       return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
     }
-    if (areFew) {
-      return Optional.of("fewer than 5 people have each word")
-          .filter(_ -> frequent(column).isEmpty());
-    }
     long numbers = column.range().getCount();
+    Set<String> words = Set.copyOf(frequent(column));
+    boolean areFew = different <= MOST_VALUES && LEAST_ROWS * different <= filled;
+    boolean fewFillMost =
+        numbers == 0 && words.size() <= MOST_VALUES && 2 * column.count(words::contains) > filled;
+    if (areFew || fewFillMost) {
+      return words.isEmpty() ? Optional.of("fewer than 5 people have each word") : Optional.empty();
+    }
     return Optional.of(
         LEAST_ROWS * numbers > filled
             ? format("%,d of %,d values are no numbers", filled - numbers, filled)

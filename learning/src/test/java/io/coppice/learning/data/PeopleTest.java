@@ -185,4 +185,17 @@ class PeopleTest {
     }
     assertStayTogether(Datasets.parts(directory, Optional.empty()));
   }
+
+  @Test
+  void manyRareWordsLeaveTheFrequentOnes() throws IOException {
+    write("a.csv", "work,label", 300, i -> (i < 120 ? "rare" + i : "clerk") + "," + i % 2);
+    assertThat(open(directory).spec().columns())
+        .containsExactly(new Feature.Category("work", List.of("clerk")));
+  }
+
+  @Test
+  void fewCountedCodesAreNames() throws IOException {
+    write("a.csv", "anlage,x,label", 80, i -> "M0" + i / 10 + "," + i + ".5," + i % 2);
+    assertThat(open(directory).spec().ignored()).containsExactly("anlage");
+  }
 }
