@@ -124,7 +124,10 @@ final class People {
       notes.addIf(
           areNamed && table.isPresent(),
           "For another column, write 'together: COLUMN' in data.yaml.");
-      if (!areNamed && table.isPresent() && table.get().options().window() > 1) {
+      // Names that change in every other window do not keep the neighbours together.
+      long changes =
+          IntStream.range(1, rows.length).filter(i -> groups[i] != groups[i - 1]).count();
+      if (2 * changes > rows.length && table.isPresent() && table.get().options().window() > 1) {
         join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));
       }
       join("Equal samples", content);

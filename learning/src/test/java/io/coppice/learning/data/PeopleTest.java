@@ -198,4 +198,12 @@ class PeopleTest {
     write("a.csv", "anlage,x,label", 80, i -> "M0" + i / 10 + "," + i + ".5," + i % 2);
     assertThat(open(directory).spec().ignored()).containsExactly("anlage");
   }
+
+  @ParameterizedTest
+  @CsvSource({"y, Neighbouring windows stay together", "machine, Neighbouring windows do not stay"})
+  void overlappingWindowsStayTogetherOrItIsSaid(String title, String told) throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), "window: 4\nstride: 1");
+    write("a.csv", title + ",x,label", 300, i -> i % 20 + "," + i + ".5," + i % 2);
+    assertThat(Datasets.parts(directory, Optional.empty()).notes().toString()).contains(told);
+  }
 }
