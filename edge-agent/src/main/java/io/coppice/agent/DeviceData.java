@@ -10,6 +10,7 @@ import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
 
 /** The options for the device's data, and the data that they name. */
@@ -69,20 +70,23 @@ final class DeviceData {
 
   /** The hold-out follows from the seed of the split, so a restarted agent does not train on it. */
   private AgentData holdOut(Dataset own, int part) {
-    int heldOut = (int) Math.round(holdOut * own.size());
+    int[][] groups = holdOut == 0 ? new int[0][] : own.groups();
+    int heldOut = (int) Math.round(holdOut * groups.length);
     if (heldOut == 0) {
       return AgentData.of(own);
     }
-    if (heldOut == own.size()) {
+    if (heldOut == groups.length) {
       throw UserError.badInput(
           "--hold-out is %s, which leaves none of %d samples to train on.", holdOut, own.size());
     }
-    int[] order = new SplitMix64(SplitMix64.seed(seed, part)).permutation(own.size());
-    int[] kept = Arrays.copyOfRange(order, heldOut, order.length);
-    int[] aside = Arrays.copyOf(order, heldOut);
-    // Keeps the order of the data, as without a hold-out.
-    Arrays.sort(kept);
-    Arrays.sort(aside);
+    int[] order = new SplitMix64(SplitMix64.seed(seed, part)).permutation(groups.length);
+    int[] kept = samples(groups, Arrays.stream(order).skip(heldOut));
+    int[] aside = samples(groups, Arrays.stream(order).limit(heldOut));
     return new AgentData(own.subset(kept), Optional.of(own.subset(aside)), Optional.empty());
+  }
+
+  /** Keeps the order of the data, as without a hold-out. */
+  private static int[] samples(int[][] groups, IntStream chosen) {
+    return chosen.flatMap(group -> Arrays.stream(groups[group])).sorted().toArray();
   }
 }

@@ -5,13 +5,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 class DeviceDataTest {
@@ -46,6 +52,18 @@ class DeviceDataTest {
     assertThat(images(read(3, "--hold-out", "0.2").holdOut().orElseThrow()))
         .as("after a restart")
         .isEqualTo(images(aside));
+  }
+
+  @Test
+  void holdsOutWholePeople(@TempDir Path directory) throws IOException {
+    Stream<String> rows = IntStream.range(0, 100).mapToObj(i -> i / 5 + "," + i + ".5," + i % 2);
+    Files.write(
+        directory.resolve("a.csv"), Stream.concat(Stream.of("patient,x,label"), rows).toList());
+    AgentData data =
+        CommandLine.populateCommand(new DeviceData(), "--data=" + directory, "--hold-out=0.2")
+            .read(Optional.empty());
+    assertThat(data.train().people()).isEqualTo(16);
+    assertThat(data.holdOut().orElseThrow().people()).isEqualTo(4);
   }
 
   @Test
