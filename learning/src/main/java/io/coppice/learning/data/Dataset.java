@@ -528,7 +528,11 @@ public final class Dataset {
       int row = rows.starts()[at(sample)];
       return columns.stream()
           .map(rows.table()::column)
-          .map(c -> Float.isNaN(c.number(row)) ? c.text(row) : "" + c.number(row))
+          .map(
+              c ->
+                  Float.isNaN(c.number(row))
+                      ? (c.hasWords() ? c.text(row) : "")
+                      : "" + c.number(row))
           .toList()
           .hashCode();
     }
