@@ -208,8 +208,9 @@ final class Column {
    * are words: {@code <50} and {@code >50} differ.
    */
   boolean isNumber() {
+    int none = range.getCount() == filled() ? 0 : count(Gaps::isNoNumber);
     return range.getCount() > limits
-        && range.getCount() >= CellMarks.NUMBERS * (filled() - count(Gaps::isNoNumber))
+        && range.getCount() >= CellMarks.NUMBERS * (filled() - none)
         && !hasCodes;
   }
 

@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -21,7 +22,8 @@ import java.util.stream.Stream;
 /*
  *  A table on its way to a network: Datasets finds the files, TableReader fills a Table, TableSamples
  *  adds the classes, and Dataset.fit asks for TableInputs, the numbers that a run wants. TableReview
- *  suggests what a run should do with each column.
+ *  suggests what a run should do with each column. Role tells names from features, and People
+ *  keeps the rows of one name together.
  */
 final class Table {
 
@@ -161,11 +163,18 @@ final class Table {
 
   /** Where a row comes from, as the start of a message. */
   String place(int row) {
-    return part(row).place() + lines[row] + ": ";
+    Part part = parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
+    return part.place() + lines[row] + ": ";
   }
 
-  private Part part(int row) {
-    return parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
+  /** The name of a file, once for each of its rows. */
+  private Stream<String> fileNames(int part) {
+    String name = parts.get(part).file().getFileName().toString();
+    return Collections.nCopies(end(part) - parts.get(part).start(), name).stream();
+  }
+
+  private int end(int part) {
+    return part + 1 < parts.size() ? parts.get(part + 1).start() : rows;
   }
 
   /**
@@ -232,8 +241,7 @@ final class Table {
    */
   List<Column> names(ClassColumn label) {
     Stream<String> files =
-        IntStream.range(0, parts.size() > 1 ? rows : 0)
-            .mapToObj(row -> part(row).file().getFileName().toString());
+        IntStream.range(0, parts.size() > 1 ? parts.size() : 0).boxed().flatMap(this::fileNames);
     return Stream.concat(all.values().stream(), Stream.of(People.inPaths(files)))
         .filter(column -> column.size() == rows && column.hasWords() && column.role().isName())
         .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
@@ -320,7 +328,7 @@ final class Table {
     }
     IntStream.Builder starts = IntStream.builder();
     for (int p = 0; p < parts.size(); p++) {
-      int end = p + 1 < parts.size() ? parts.get(p + 1).start() : rows;
+      int end = end(p);
       for (int row = parts.get(p).start(); row + options.window() <= end; row += options.stride()) {
         starts.add(row);
       }
