@@ -30,8 +30,8 @@ public final class StateCodec {
       return bytes == null ? null : decoder.decode(bytes);
     } catch (MissingSchemaException e) {
       throw new IllegalStateException(
-          "The aggregator's state is of another version of Coppice, so its runs cannot continue."
-              + " Their log stays readable; for new runs use another --topic-prefix.",
+          "The aggregator's state is of another version of Coppice, so its runs cannot"
+              + " continue; for new runs use another --topic-prefix.",
           e);
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -26,7 +26,7 @@ public final class Owner {
 
   private final Consent consent;
   private final Agreements agreements;
-private final Map<String, RunDefinition> earlierRuns = new HashMap<>();
+  private final Map<String, RunDefinition> earlierRuns = new HashMap<>();
 
   /** What is wrong with the weights of continued runs, by id. Finding out takes a whole audit. */
   private final Map<String, Optional<String>> lineages = new HashMap<>();
@@ -41,10 +41,10 @@ private final Map<String, RunDefinition> earlierRuns = new HashMap<>();
   }
 
   /** What speaks against a private run. An answer of the owner can change it. */
-public Optional<Objection> toRun(Log log, RunDefinition run) throws InterruptedException {
-Optional<Objection> partners = objection(run, run.partners(), agreements.toRun(run.partners()));
-return partners.isPresent() ? partners : toDefinition(log, run);
-}
+  public Optional<Objection> toRun(Log log, RunDefinition run) throws InterruptedException {
+    Optional<Objection> partners = objection(run, run.partners(), agreements.toRun(run.partners()));
+    return partners.isPresent() ? partners : toDefinition(log, run);
+  }
 
   /** The same for the partners that have contributed to a round. */
   public Optional<Objection> toSum(RunDefinition run, Set<Partner> partners) {
@@ -82,7 +82,8 @@ return partners.isPresent() ? partners : toDefinition(log, run);
   private synchronized Optional<String> lineageFault(Log log, RunDefinition run)
       throws InterruptedException {
     String id = run.definition().getModel().getFrom().getRun();
-    RunDefinition earlier = earlierRuns.computeIfAbsent(id, _ -> log.find(Optional.of(id)).orElse(null));
+    RunDefinition earlier =
+        earlierRuns.computeIfAbsent(id, _ -> log.find(Optional.of(id)).orElse(null));
     if (earlier == null) {
       return Optional.of("Run %s continues run %s, which the log lacks.".formatted(run.id(), id));
     }

@@ -506,7 +506,7 @@ public final class RunVerifier {
       throw Violation.missing(
           Topic.ROUNDS,
           LogKeys.runPartition(run.id(), source.partitions(Topic.ROUNDS)),
-          "No entry up to round %d has the digest %s. This is another log, or it was cut off.",
+          "No entry up to round %d has the digest %s; this is another log, or it was cut off.",
           lastRound,
           options.seal().get());
     }

@@ -301,7 +301,7 @@ final class SubmissionVerifier implements AutoCloseable {
         return Violation.at(
             candidate.record(),
             signed ? "" : "signature",
-            "This is not what agent %s submitted for round %d. The ledger has digest %s..., this"
+            "This is not what agent %s submitted for round %d; the ledger has digest %s..., this"
                 + " has %s...%s",
             agentId,
             round,

@@ -56,9 +56,8 @@ final class AuditAgentsCommand extends Subcommand {
       run = open.run(runId);
       if (run.isPrivate()) {
         throw UserError.badInput(
-            "Run %s is private, so nobody can read a single update. Each site can test the model on"
-                + " its own data instead: 'coppice predict --model FILE.onnx --data PATH'. If it is"
-                + " much worse there than elsewhere, check the labels of that site.",
+            "Run %s is private, so nobody can read a single update; each site can test the model on"
+                + " its own data instead: 'coppice predict --model FILE.onnx --data PATH'.",
             run.id());
       }
       double rounds = run.lastRound() + 1.0;

@@ -55,7 +55,7 @@ final class AuditDiffCommand extends Subcommand {
   void execute() throws Exception {
     if (other == null && first.equals(second)) {
       throw UserError.badInput(
-          "RUN1 and RUN2 are both %s. Name two different runs, or another log for RUN2.", first);
+          "RUN1 and RUN2 are both %s; name two different runs, or another log for RUN2.", first);
     }
     try (EvidenceOption.Open firstLog = evidence.open();
         EvidenceOption.Open secondLog = other == null ? null : other.open()) {

@@ -44,7 +44,7 @@ final class InviteCommand extends Subcommand {
       Optional<Partner> partner = coalition.partners().find(name);
       if (!again && partner.flatMap(Partner::agent).isPresent()) {
         throw UserError.badInput(
-            "Partner " + name + " has joined already. If it has lost its key, add --again.");
+            "Partner " + name + " has joined already; if it has lost its key, add --again.");
       }
       UserError.checkWritable("The invitation", file(name));
     }

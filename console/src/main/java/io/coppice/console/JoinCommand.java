@@ -63,7 +63,7 @@ final class JoinCommand implements Callable<Integer> {
       service.remove();
       out.printf(
           "The service is removed. Your key and your answers stay in %s.%n", home.directory());
-out.println("If the others continue without you, sums can show what you added on average.");
+      out.println("If the others continue without you, sums can show what you added on average.");
       return 0;
     }
     Membership usual = home.member(invitation, Optional.ofNullable(proxy));
@@ -100,21 +100,20 @@ out.println("If the others continue without you, sums can show what you added on
       questions.askAbout(log.runs());
     }
     out.printf(
-        "The service is running, and starts at boot. %s shows what it does.%n",
-        service.install());
+        "The service is running, and starts at boot. %s shows what it does.%n", service.install());
     return 0;
   }
 
   /** The copy in the directory of the only partner here. */
-private Path onlyInvitation() throws IOException {
+  private Path onlyInvitation() throws IOException {
     try (Stream<Path> files = directory != null ? Stream.of(directory) : Files.list(Path.of(""))) {
-List<Path> found = files.map(home -> home.resolve(PartnerHome.INVITATION)).filter(Files::exists).toList();
+      List<Path> found =
+          files.map(home -> home.resolve(PartnerHome.INVITATION)).filter(Files::exists).toList();
       if (found.size() != 1) {
-        throw UserError.badInput(
-            "Name your invitation, as in 'coppice join clinic-a.invitation'.");
+        throw UserError.badInput("Name your invitation, as in 'coppice join clinic-a.invitation'.");
       }
       directory = found.getFirst().getParent();
-return found.getFirst();
+      return found.getFirst();
     }
   }
 

@@ -128,7 +128,7 @@ final class ModelCheckCommand extends Subcommand {
     }
     if (!dense.isDone()) {
       return String.format(
-          "A training step on %s could not be measured within five seconds. The network is large,"
+          "A training step on %s could not be measured within five seconds; the network is large,"
               + " or this machine is busy.",
           Figures.count(batch, "sample"));
     }

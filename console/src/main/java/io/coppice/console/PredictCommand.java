@@ -95,7 +95,7 @@ final class PredictCommand extends Subcommand {
   private void checkUnusedWithFrames(String option) {
     if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
       throw UserError.badInput(
-          option + " is about test data, but --frames names new pictures. Choose one of them.");
+          option + " is about test data, but --frames names new pictures; choose one of them.");
     }
   }
 

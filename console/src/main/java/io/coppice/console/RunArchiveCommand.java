@@ -138,7 +138,8 @@ final class RunArchiveCommand extends Subcommand {
           || !result.head().equals(view.seal())
           || !copy.checkFiles(_ -> {}).isEmpty()) {
         throw UserError.failed(
-            "%s does not prove run %s, so nothing is deleted; 'coppice audit verify --bundle %1$s' says why.",
+            "%s does not prove run %s, so nothing is deleted; 'coppice audit verify"
+                + " --bundle %1$s' says why.",
             bundle, runId);
       }
     }

@@ -37,7 +37,7 @@ final class RunArgument {
           .orElseThrow(
               () ->
                   UserError.badInput(
-                      "There is no run " + runId + ". Choose from " + names(runs) + "."));
+                      "There is no run " + runId + "; choose from " + names(runs) + "."));
     }
     List<RunDefinition> unfinished =
         runs.size() == 1
@@ -47,7 +47,7 @@ final class RunArgument {
                 .map(RunView::run)
                 .toList();
     if (unfinished.size() > 1) {
-      throw UserError.badInput("Several runs are unfinished. Name one: " + names(unfinished) + ".");
+      throw UserError.badInput("Several runs are unfinished; name one: " + names(unfinished) + ".");
     }
     return unfinished.isEmpty() ? runs.getLast() : unfinished.getFirst();
   }

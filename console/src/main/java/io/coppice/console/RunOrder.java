@@ -78,8 +78,7 @@ final class RunOrder {
     while (view.refusal(action, agent).isEmpty()) {
       if (System.nanoTime() > end) {
         throw UserError.failed(
-            "No answer within %d s. Is an aggregator running? The next one to start will carry"
-                + " out the command.",
+            "No answer within %d s; start an aggregator, which will carry out the command.",
             timeoutSeconds);
       }
       view.poll(POLL);

@@ -147,7 +147,8 @@ final class RunStartCommand extends Subcommand {
     if (test.isPresent() && run.isComputable()) {
       coalition.testOn(run.id(), test.get());
       out.printf(
-          "'coppice host' tests the models on %s, unless it has --test-data. All partners see the figures.%n",
+          "'coppice host' tests the models on %s, unless it has --test-data. All partners"
+              + " see the figures.%n",
           test.get());
     }
   }
@@ -179,9 +180,8 @@ final class RunStartCommand extends Subcommand {
   private static void checkFits(RunDefinition run, Sizing topics) {
     if (run.largestRecord() > topics.recordBytes()) {
       throw UserError.badInput(
-          "The run needs records of %s: a mask has one bit for each of %s weights. The topics"
-              + " of this cluster take at most %s (max.message.bytes). Raise that, or choose a"
-              + " smaller network.",
+          "The run needs records of %s: a bit for each of %s weights, but the topics of"
+              + " this cluster take at most %s (max.message.bytes); raise that.",
           Figures.bytes(run.largestRecord()),
           Figures.count(run.layout().size()),
           Figures.bytes(topics.recordBytes()));

@@ -99,7 +99,7 @@ final class TailCommand extends Subcommand {
 
   private static UserError unknown(String name) {
     return UserError.badInput(
-        "There is no topic '%s'. Choose from %s.",
+        "There is no topic '%s'; choose from %s.",
         name, Arrays.stream(Topic.values()).map(Topic::suffix).collect(Collectors.joining(", ")));
   }
 

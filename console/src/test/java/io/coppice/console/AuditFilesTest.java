@@ -151,7 +151,7 @@ class AuditFilesTest {
         "--bundle: " + full + " is not an evidence bundle: it has no manifest.json.");
     refused(
         audit("diff", run, run, "--dir", directory),
-        "RUN1 and RUN2 are both " + run + ". Name two different runs, or another log for RUN2.");
+        "RUN1 and RUN2 are both " + run + "; name two different runs, or another log for RUN2.");
     refused(
         audit("diff", run, run, "--dir", directory, "--with-dir", full),
         "--with-dir " + full + " has no log of a demo or a comparison.");

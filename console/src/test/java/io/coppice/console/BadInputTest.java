@@ -70,7 +70,7 @@ class BadInputTest {
           --data          | TMP/none        | --data: There is no file or directory TMP/none.
           --data          | TMP/file        | --data: TMP/file must end in .csv, .tsv, .txt, .xlsx, .json, .parquet or .npz.
           --data          | TMP/truncated   | --data: TMP/truncated/train-images-idx3-ubyte is shorter than its header says: 47040 bytes.
-          --data          | TMP             | --data: TMP has several files that may be tables: empty.json, free.json, unclosed.json. Name one of them.
+          --data          | TMP             | --data: TMP has several files that may be tables: empty.json, free.json, unclosed.json; name one of them.
           --model         | resnet          | --model is resnet; it must be one of conv2, conv4, dscnn, lenet5, logistic, mlp, resnet18, vgg11.
           --port          | 70000           | --port is 0 (any free one) to 65535, not 70000.
           --port          | -1              | --port is 0 (any free one) to 65535, not -1.
@@ -81,7 +81,7 @@ class BadInputTest {
           --agents        | 61              | --partition: 60 samples are not enough for 61 agents.
           --partition     | dirichlet:-1    | --partition: The alpha of a dirichlet partition is -1.0; it must be above 0.
           --partition     | dirichlet:NaN   | --partition: The alpha of a dirichlet partition is NaN; it must be above 0.
-          --partition     | halves          | --partition: There is no partition 'halves'. Use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or file:PATH.
+          --partition     | halves          | --partition: There is no partition 'halves'; use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or file:PATH.
           --partition     | by:site         | --partition: There is no column site: these data are no table.
           --partition     | file:TMP/none   | --partition: There is no file TMP/none.
           --link          | 1mb             | --link: '1mb' is not a speed: write it like 512kbit, 1mbit or 1.5mbit.
@@ -107,7 +107,7 @@ class BadInputTest {
       textBlock =
           """
           --pruning snip                        | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not none.
-          --pruning reinit                      | pruning.policy: Policy reinit needs the mask of a finished run. 'coppice compare' sets it.
+          --pruning reinit                      | pruning.policy: Policy reinit needs the mask of a finished run; 'coppice compare' sets it.
           --pruning snip --density 1            | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not 1.0.
           --pruning iterative --density 0.1 --rounds 39 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 39.
           --max-density 0.3 --density 0.4 | pruning.policy: pruning.density is 0.4, so pruning.max-density must be at least that, not 0.3.
@@ -125,7 +125,7 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies snip,nope           | --policies: There is no pruning policy 'nope'. Choose from iterative, none, online, prunefl, random-reinit, reinit, snip, units.
+          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, none, online, prunefl, random-reinit, reinit, snip, units.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
           --policies none,reinit         | --policies: reinit takes over the mask of a finished run: add prunefl.
@@ -194,8 +194,8 @@ class BadInputTest {
           prune TMP/file                         | TMP/file is not JSON: Unrecognized token 'x': was expecting (JSON String, Number, Array, Object or token 'null', 'true' or 'false') in line 1.
           prune TMP/unclosed.json                | TMP/unclosed.json is not JSON: Unexpected end-of-input: expected close marker for Array in line 1.
           prune TMP/empty.json                   | TMP/empty.json: the field layers is missing; it must be a list of objects.
-          tail nothing --dir TMP                 | There is no topic 'nothing'. Choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
-          tail rounds masks ticks --dir TMP      | There is no topic 'ticks'. Choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
+          tail nothing --dir TMP                 | There is no topic 'nothing'; choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
+          tail rounds masks ticks --dir TMP      | There is no topic 'ticks'; choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
           tail --round 3-1 --dir TMP             | --round is 3-1; it must be a round from -1 (initial pruning) on, or a range such as 10-12.
           tail --limit 0 --dir TMP               | --limit is 0; it must be at least 1.
           tail rounds --dir TMP                  | --dir TMP has no log of a demo or a comparison.
@@ -220,8 +220,8 @@ class BadInputTest {
           host no/name --dir TMP/c               | 'no/name' is not a name for this machine; write it like fl.example.org, or fl.example.org:443.
           invite clinic-a --dir TMP/none         | TMP/none holds no coalition: start one with 'coppice host NAME', where NAME is this machine's name for partners.
           join TMP/none --data TMP/data          | There is no readable file TMP/none.
-          join TMP/file --data TMP/data          | TMP/file is not an invitation, or it is damaged. Ask the operator for another one.
-          join TMP/elsewhere --data TMP/data     | TMP/elsewhere is not an invitation, or it is damaged. Ask the operator for another one.
+          join TMP/file --data TMP/data          | TMP/file is not an invitation, or it is damaged; ask the operator for another one.
+          join TMP/elsewhere --data TMP/data     | TMP/elsewhere is not an invitation, or it is damaged; ask the operator for another one.
           run status --bootstrap https://x:1     | https://x:1 is a relay: --command-config must name the file that 'coppice join' has written, such as clinic-a/relay.properties.
           run status --bootstrap x:1             | --registry names the schema registry of the cluster: give it, or set COPPICE_REGISTRY.
           run start --file TMP/none.yaml         | --file: There is no file TMP/none.yaml.

@@ -43,7 +43,7 @@ class DataCommandTest {
     Path file = write("run.yaml", printed.out());
     Path few = write("few.csv", "age,label\n1,no\n3,yes\n");
     assertThat(CommandRun.of("data", "check", few.toString(), "--definition").err())
-        .startsWith(few + " has 2 samples. With fewer than 20, the means in a definition could");
+        .startsWith(few + " has 2 samples; with fewer than 20, the means in a definition could");
     Path other = write("other.csv", "mean size,name,age,label\n8,ann,2,yes\n");
     CommandRun fits = CommandRun.of("data", "check", other.toString(), "--file", file.toString());
     assertThat(fits.err()).isEmpty();

@@ -91,7 +91,7 @@ class HostileFilesTest {
     for (int i = 0; i < 600; i++) {
       all.writeBytes(megabyte);
     }
-    refusesTable("Unpack it if you trust it.", "rows.csv.gz", all.toByteArray());
+    refusesTable("unpack it if you trust it.", "rows.csv.gz", all.toByteArray());
   }
 
   /** One line of it could look like a message of Coppice. */

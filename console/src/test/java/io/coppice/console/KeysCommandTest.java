@@ -43,7 +43,7 @@ class KeysCommandTest {
     CommandRun again = CommandRun.of("keys", "create", "--out", file.toString());
     assertThat(again.exitCode()).isEqualTo(Coppice.BAD_INPUT);
     assertThat(again.err().strip())
-        .isEqualTo(file + " already exists. Keys are never overwritten; choose another name.");
+        .isEqualTo(file + " already exists, and keys are never overwritten; choose another name.");
     assertThat(KeyFile.read(file).getPublic()).isEqualTo(key);
   }
 
@@ -66,8 +66,8 @@ class KeysCommandTest {
       textBlock =
           """
           show TMP/none.pem                          | There is no key file TMP/none.pem.
-          show SSL/rsa.pem                           | SSL/rsa.pem holds no Ed25519 key. 'coppice keys create' makes such a key.
-          show SSL/ed25519.p12                       | SSL/ed25519.p12 is not PEM. If it is PKCS#12, convert it: openssl pkcs12 -in SSL/ed25519.p12 -nocerts -noenc -out key.pem
+          show SSL/rsa.pem                           | SSL/rsa.pem holds no Ed25519 key; 'coppice keys create' makes such a key.
+          show SSL/ed25519.p12                       | SSL/ed25519.p12 is not PEM; if it is PKCS#12, convert it: openssl pkcs12 -in SSL/ed25519.p12 -nocerts -noenc -out key.pem
           show SSL/ed25519.pem --agent North         | --agent is 1 to 64 of a-z, 0-9 and '-', not 'North'.
           create --out TMP/none/a.pem                | TMP/none/a.pem cannot be written: there is no directory TMP/none.
           """)

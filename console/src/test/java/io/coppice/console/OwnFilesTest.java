@@ -82,15 +82,15 @@ class OwnFilesTest {
           """
           model check TMP/cut.onnx             | TMP/cut.onnx is not an ONNX model, or it is truncated.
           model check TMP/empty.onnx           | TMP/empty.onnx is not an ONNX model: it has no graph.
-          model check TMP/huge.onnx            | TMP/huge.onnx has 3,072 MiB. Coppice reads models of less than 2 GiB.
+          model check TMP/huge.onnx            | TMP/huge.onnx has 3,072 MiB; Coppice reads models of less than 2 GiB.
           model check TMP/none.onnx            | There is no file TMP/none.onnx.
           model check TMP/none --reference     | --reference needs a directory, but TMP/none is not one.
-          model check TMP/folder/outside.onnx  | TMP/folder/outside.onnx has its weights in ../weights, outside its folder. Coppice does not read there.
-          model check TMP/folder/gone.onnx     | TMP/folder/gone.onnx has its weights in gone, which is missing. Keep both files in one folder.
+          model check TMP/folder/outside.onnx  | TMP/folder/outside.onnx has its weights in ../weights, outside its folder; Coppice does not read there.
+          model check TMP/folder/gone.onnx     | TMP/folder/gone.onnx has its weights in gone, which is missing; keep both files in one folder.
           data check TMP/unlabelled.csv        | TMP/unlabelled.csv: Which column holds the classes? None has 2 to 20 different values. Choose with --label size
-          data check TMP/few.csv               | TMP/few.csv has only one sample or group in each class, so none is left for tests. Add test data.
+          data check TMP/few.csv               | TMP/few.csv has only one sample or group in each class, so none is left for tests; add test data.
           data check TMP/ragged.csv            | TMP/ragged.csv:3 has 4 cells, but there are 3 columns. Put cells with a separator in quotes.
-          data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs. It has age.
+          data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs; it has age.
           data check TMP/sick.csv --file TMP/run.yaml   | TMP/sick.csv:3: There is no class 'sick' in this run; its classes are no, yes.
           run start --dry-run --file TMP/typo.yaml      | TMP/typo.yaml:2:9: There is no setting model.fiel: did you mean model.file?
           run start --dry-run --file TMP/model.yaml     | TMP/model.yaml:1:8: model is a group of settings: model.file, model.network, model.input, model.classes, model.loss.
@@ -98,7 +98,7 @@ class OwnFilesTest {
           run start --dry-run --file TMP/gone.yaml      | TMP/gone.yaml:1:15: model.file: There is no file TMP/gone.onnx.
           demo --dir TMP/run --model TMP/cut.onnx --data ../data/breast-cancer | --model: TMP/cut.onnx is not an ONNX model, or it is truncated.
           demo --dir TMP/run --model TMP/whole.onnx --data ../data/breast-cancer | --data has samples of 30 x 1 x 1 in 2 classes; whole.onnx takes 9 x 1 x 1 and knows 7 classes.
-          run start --dry-run --model TMP/whole.onnx --data TMP/nine.csv | --data has 2 classes; whole.onnx knows 7. Name all of them, in its order: --set data.classes=[a, b, ...].
+          run start --dry-run --model TMP/whole.onnx --data TMP/nine.csv | --data has 2 classes; whole.onnx knows 7; name all of them, in its order: --set data.classes=[a, b, ...].
           """)
   void reportsErrorsInOneSentenceAndWritesNothing(String call, String sentence) {
     CommandRun run = CommandRun.of(here(call).split(" "));

@@ -99,7 +99,7 @@ public final class AgentProgram extends Program {
               .orElseThrow(
                   () ->
                       UserError.failed(
-                          "--slots: All %d slots in %s are taken. Stop an agent, or set a"
+                          "--slots: All %d slots in %s are taken; stop an agent, or set a"
                               + " higher --partition-count.",
                           data.partitionCount(), directory));
       LOG.info("agent {}-{} has slot {} in {}", id, taken.name(), taken.number(), directory);

@@ -19,7 +19,7 @@ public record PrivacyDemand(Owner owner, List<String> keepers) {
     Privacy privacy = run.getPrivacy();
     if (privacy == null) {
       return refusal(
-          "Run %s is open: everybody could read this agent's updates. It takes part in private runs"
+          "Run %s is open: everybody could read this agent's updates; it takes part in private runs"
               + " only (--privacy required).",
           run.getRunId());
     }

@@ -123,7 +123,7 @@ final class BrokerDirectory implements AutoCloseable {
         ? Optional.empty()
         : Optional.of(
             String.format(
-                "The disk of %s is full: %d MB are free, and the log needs at least %d. Free some"
+                "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"
                     + " space, and give the same command again.",
                 path, free >> 20, LEAST_FREE_BYTES >> 20));
   }

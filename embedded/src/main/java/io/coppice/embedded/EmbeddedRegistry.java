@@ -168,7 +168,7 @@ public final class EmbeddedRegistry implements AutoCloseable {
         ? error(NO_SCHEMA, "This schema is not there.")
         : error(
             NOT_PERMITTED,
-            "This registry has only the schemas of its version of Coppice. Update it, or use"
+            "This registry has only the schemas of its version of Coppice; update it, or use"
                 + " another registry for your own schemas.");
   }
 

@@ -95,7 +95,7 @@ final class OldRegistration {
       if (System.nanoTime() > end) {
         throw new EmbeddedClusterException(
             "The broker on the directory %s cannot restart: its controller has not fenced it within"
-                + " %d s. See the log.",
+                + " %d s; see the log.",
             directory, LIMIT.toSeconds());
       }
       Thread.sleep(POLL);

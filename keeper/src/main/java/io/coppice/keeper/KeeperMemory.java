@@ -64,7 +64,7 @@ final class KeeperMemory {
       throw new UncheckedIOException(e);
     } catch (GeneralSecurityException | RuntimeException e) {
       throw new IllegalStateException(
-          file + " is damaged. Without it, this keeper cannot unblind the run.", e);
+          file + " is damaged; without it, this keeper cannot unblind the run.", e);
     }
   }
 

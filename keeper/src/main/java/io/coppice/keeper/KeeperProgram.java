@@ -64,7 +64,7 @@ public final class KeeperProgram extends Program {
           .orElseThrow(
               () ->
                   UserError.failed(
-                      "--directory: %s is in use by another keeper. Stop it first: two could"
+                      "--directory: %s is in use by another keeper; stop it first: two could"
                           + " publish two sums of a round, and so a single update.",
                       directory));
     } catch (IOException e) {

@@ -171,7 +171,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
       refusal =
           new Objection(
               AbsenceReason.KEYS,
-              "Keeper %s has lost its keys for run %s, so the run cannot continue. Start a new run."
+              "Keeper %s has lost its keys for run %s, so the run cannot continue; start a new run."
                   .formatted(identity.name(), run.id()));
     }
     if (published == null && !joining && refusal == null) {
@@ -348,7 +348,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
               AbsenceReason.KEYS,
               String.format(
                   "The memory of keeper %s is older than run %s: it is from a backup, or another"
-                      + " process has answered for it. Start a new run.",
+                      + " process has answered for it; start a new run.",
                   identity.name(), run.id()));
     }
   }

@@ -65,7 +65,7 @@ class KeeperMemoryTest {
     KeeperMemory.create(file);
     Files.writeString(file, Files.readString(file).substring(0, 300));
     assertThatThrownBy(() -> KeeperMemory.read(file))
-        .hasMessage(file + " is damaged. Without it, this keeper cannot unblind the run.");
+        .hasMessage(file + " is damaged; without it, this keeper cannot unblind the run.");
   }
 
   @Test

@@ -52,10 +52,7 @@ public final class PageServer implements AutoCloseable {
     } catch (ServerStartupException e) {
       close();
       throw UserError.failed(
-          e,
-          "The page cannot listen on %s:%d: is the port taken? Choose another --port.",
-          host,
-          port);
+          e, "The page cannot listen on %s:%d; choose another --port.", host, port);
     }
   }
 

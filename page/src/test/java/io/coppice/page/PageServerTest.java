@@ -120,8 +120,7 @@ class PageServerTest {
     assertThatThrownBy(() -> new PageServer(log, PageAccess.local(), "127.0.0.1", taken))
         .isInstanceOf(UserError.class)
         .hasMessage(
-            "The page cannot listen on 127.0.0.1:%d: is the port taken? Choose another --port."
-                .formatted(taken));
+            "The page cannot listen on 127.0.0.1:%d; choose another --port.".formatted(taken));
   }
 
   @Test

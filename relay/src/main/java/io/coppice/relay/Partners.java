@@ -177,8 +177,7 @@ public final class Partners {
       if (!partner.agent().get().getPublicKey().equals(agent.getPublicKey())) {
         throw Refusal.of(
             403,
-            "The invitation of partner %s was used before, with another key. If that was not you,"
-                + " tell the operator. Else ask for a new one.",
+            "The invitation of partner %s was used before, with another key: tell the operator.",
             partner.name());
       }
     } else if (LocalDate.now(ZoneOffset.UTC).isAfter(partner.expires())) {

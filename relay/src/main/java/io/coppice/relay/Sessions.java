@@ -85,7 +85,7 @@ final class Sessions {
     if (!isSigned(agent.getPublicKey(), lines[0], challenge, lines[2])) {
       throw Refusal.of(
           403,
-          "The login of partner %s is not signed with the key that it joined with. If the key is"
+          "The login of partner %s is not signed with the key that it joined with; if the key is"
               + " lost, ask the operator for a new invitation.",
           lines[0]);
     }

@@ -117,7 +117,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     return new RegistryException(
         "There is no schema registry at "
             + url
-            + ": it answers HTTP 404. Check the path; Apicurio's ends in /apis/ccompat/v7.",
+            + ": it answers HTTP 404; check the path; Apicurio's ends in /apis/ccompat/v7.",
         e);
   }
 

@@ -169,7 +169,7 @@ public final class TopicCatalogue {
         throw new MissingException(
             "Topic "
                 + missing.get().name(prefix)
-                + " is missing. Start an aggregator; it creates the topic.");
+                + " is missing; start an aggregator; it creates the topic.");
       }
       Thread.sleep(PAUSE);
       missing = describe(admin, partitions);

@@ -66,7 +66,7 @@ class ConfluentSchemaRegistryTest {
     String sentence =
         "There is no schema registry at "
             + url
-            + ": it answers HTTP 404. Check the path; Apicurio's ends in /apis/ccompat/v7.";
+            + ": it answers HTTP 404; check the path; Apicurio's ends in /apis/ccompat/v7.";
     assertThatExceptionOfType(RegistryException.class)
         .isThrownBy(() -> registry().schemaOf(7))
         .withMessage(sentence);

@@ -130,7 +130,7 @@ public final class ClusterOptions extends BrokerOptions {
   public void checkOperator() {
     if (isRelayed()) {
       throw UserError.badInput(
-          "--bootstrap %s is a relay. Only the operator can do this, next to the brokers.",
+          "--bootstrap %s is a relay; only the operator can do this, next to the brokers.",
           brokers());
     }
   }
@@ -153,7 +153,7 @@ public final class ClusterOptions extends BrokerOptions {
       if (e.getCause() instanceof TimeoutException) {
         throw UserError.notYet(
             e,
-            "Something listens at %s, but does not answer like a Kafka broker. If it wants TLS or a"
+            "Something listens at %s, but does not answer like a Kafka broker; if it wants TLS or a"
                 + " password, name them in the file of --command-config.",
             brokers());
       }

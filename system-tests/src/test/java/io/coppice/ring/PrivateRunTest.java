@@ -147,7 +147,7 @@ class PrivateRunTest {
       assertThat(ring.keeperFaults())
           .containsExactly(
               "The memory of keeper west is older than run keeper-restored: it is from a backup, or"
-                  + " another process has answered for it. Start a new run.");
+                  + " another process has answered for it; start a new run.");
     }
     // Nobody can unblind the open round any more, but the run can still finish without it.
     ring.kafka().command(run.id(), RunAction.FINISH, "no keeper", "");

@@ -131,8 +131,8 @@ class RunCommandsTest {
     assertRefused(
         run("exclude", "pruned", "--agent", "a-0"),
         1,
-        "Without agent a-0, run pruned has too few agents that answer: 2. Its quorum is 3.");
-    assertRefused(run("stop"), 2, "Several runs are unfinished. Name one: plain, sparse, pruned.");
+        "Without agent a-0, run pruned has too few agents that answer: 2; its quorum is 3.");
+    assertRefused(run("stop"), 2, "Several runs are unfinished; name one: plain, sparse, pruned.");
     CompletableFuture<CommandRun> stopping =
         CompletableFuture.supplyAsync(
             () -> run("stop", "pruned", "--reason", "new disks", "--wait"));
@@ -302,7 +302,7 @@ class RunCommandsTest {
         1,
         "There is no topic none.runs at " + ring.cluster().bootstrapServers() + ".");
     assertThat(run("status", "nobody").err())
-        .matches("(There is no run nobody. Choose from|The log has no run yet:) .*\\R");
+        .matches("(There is no run nobody; choose from|The log has no run yet:) .*\\R");
     assertRefused(run("stop", "x", "--timeout", "0"), 2, "--timeout is 0; it must be at least 1.");
   }
 
@@ -321,8 +321,7 @@ class RunCommandsTest {
     assertRefused(
         run("stop", "--topic-prefix", "other.", "--timeout", "1"),
         1,
-        "No answer within 1 s. Is an aggregator running? The next one to start will carry out the"
-            + " command.");
+        "No answer within 1 s; start an aggregator, which will carry out the command.");
   }
 
   @Test

@@ -61,7 +61,11 @@ class TwelveMonthsTest {
     int port = new FreePorts().next();
     address = "localhost:" + port;
     proxy = new TestProxy(port, "clinic:secret");
-    operator = new Machine(directory.resolve("operator"), COPPICE, Map.of("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1"));
+    operator =
+        new Machine(
+            directory.resolve("operator"),
+            COPPICE,
+            Map.of("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1"));
     north = hospital("north");
     east = hospital("east");
     west = hospital("west");
@@ -290,8 +294,8 @@ class TwelveMonthsTest {
     Path archive = operator.file("archive");
     assertThat(attempt("run archive tumours-11 --out", archive).err()).contains("--from last");
     assertThat(attempt("run archive tumours-11 --end-series --out", archive).exitCode()).isOne();
-assertThat(attempt("run archive simple-2 --out", archive).err()).contains("--end-series");
-assertThat(command("run archive tumours-2 --out", archive))
+    assertThat(attempt("run archive simple-2 --out", archive).err()).contains("--end-series");
+    assertThat(command("run archive tumours-2 --out", archive))
         .contains("log: 0 B", "when run tumours-1 is archived");
     assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
     assertThat(attempt("audit verify tumours-2").err()).contains("is archived");

@@ -291,7 +291,7 @@ final class RunCoordinator {
             RejectReason.TOO_LARGE,
             String.format(
                 Locale.ROOT,
-                "The update is too large: its norm is %.3g, and at most %.3g is allowed. The median of"
+                "The update is too large: its norm is %.3g, and at most %.3g is allowed; the median of"
                     + " this round is %.3g.",
                 norm(contributor),
                 most,

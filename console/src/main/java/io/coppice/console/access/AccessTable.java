@@ -140,7 +140,7 @@ public final class AccessTable {
     T value = values.get(name);
     if (value == null) {
       throw UserError.badInput(
-          "%s: there is no %s %s. Choose from %s.",
+          "%s: there is no %s %s; choose from %s.",
           place, what, name, values.keySet().stream().sorted().collect(Collectors.joining(", ")));
     }
     return value;

@@ -1,9 +1,7 @@
 package io.coppice.console.join;
 
-import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -96,7 +94,7 @@ public record BootService(PartnerHome home, boolean isMac) {
 
   /** Installs and starts the service, and says where its output goes. */
   public String install() throws InterruptedException {
-home.write("service", text());
+    home.write("service", text());
     asRoot("install", "-m", "644", directory() + "/service", target());
     if (isMac) {
       asRoot("launchctl", "bootstrap", "system", target());

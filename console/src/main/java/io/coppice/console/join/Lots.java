@@ -1,6 +1,5 @@
 package io.coppice.console.join;
 
-import java.util.function.Supplier;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.learning.data.DataFormatException;
@@ -22,6 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -39,10 +39,9 @@ import java.util.stream.Stream;
 final class Lots {
 
   private static final int LOT = SumRules.LEAST_SAMPLES;
-  
 
   private final PartnerHome home;
-private final String file;
+  private final String file;
 
   /** The number of each sample, by hash. */
   private final Map<String, Integer> numbers = new LinkedHashMap<>();
@@ -64,17 +63,28 @@ private final String file;
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   Lots(PartnerHome home, Dataset data) {
-this(home, data, "samples.txt", () -> columns(data));
-}
+    this(home, data, "samples.txt", () -> columns(data));
+  }
 
-/** A second history for what runs make of the data: they may leave out classes, or use other columns. */
-Lots(PartnerHome home, Dataset data, DataSpec run) {
-this(home, data, "samples-" + hash(columns(run)) + ".txt", () -> Stream.concat(run.columns().stream().map(Feature::name), run.label().filter(data.features()::contains).stream()).toList());
-}
+  /**
+   * A second history for what runs make of the data: they may leave out classes, or use other
+   * columns.
+   */
+  Lots(PartnerHome home, Dataset data, DataSpec run) {
+    this(
+        home,
+        data,
+        "samples-" + hash(columns(run)) + ".txt",
+        () ->
+            Stream.concat(
+                    run.columns().stream().map(Feature::name),
+                    run.label().filter(data.features()::contains).stream())
+                .toList());
+  }
 
-private Lots(PartnerHome home, Dataset data, String file, Supplier<List<String>> firstColumns) {
-this.home = home;
-this.file = file;
+  private Lots(PartnerHome home, Dataset data, String file, Supplier<List<String>> firstColumns) {
+    this.home = home;
+    this.file = file;
     List<String> lines = home.lines(file);
     this.columns =
         lines.isEmpty()
@@ -98,7 +108,8 @@ this.file = file;
     } catch (DataFormatException | IndexOutOfBoundsException e) {
       throw new DataFormatException(
           e,
-          "These data cannot be compared with those of earlier runs (%s); correct them, or delete %s if at least %d people have changed.",
+          "These data cannot be compared with those of earlier runs (%s); correct them,"
+              + " or delete %s if at least %d people have changed.",
           e.getMessage(),
           home.file(file),
           LOT);
@@ -107,11 +118,15 @@ this.file = file;
 
   /** Row numbers and the date of an export change without any news about a person. */
   private static List<String> columns(Dataset data) {
-    return data.features().isEmpty() || !data.hasClasses() ? data.features() : columns(data.labelled().spec());
-}
+    return data.features().isEmpty() || !data.hasClasses()
+        ? data.features()
+        : columns(data.labelled().spec());
+  }
 
-private static List<String> columns(DataSpec spec) {
-return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream()).sorted().toList();
+  private static List<String> columns(DataSpec spec) {
+    return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().stream())
+        .sorted()
+        .toList();
   }
 
   private static String hash(Object... values) {
@@ -141,11 +156,11 @@ return Stream.concat(spec.columns().stream().map(Feature::name), spec.label().st
   }
 
   /** The samples of fitted data that are in a selection. */
-Dataset within(Dataset fitted, Dataset selection) {
-return part(fitted, numbers(selection)::get);
-}
+  Dataset within(Dataset fitted, Dataset selection) {
+    return part(fitted, numbers(selection)::get);
+  }
 
-private Dataset part(Dataset data, IntPredicate which) {
+  private Dataset part(Dataset data, IntPredicate which) {
     return data.subset(
         IntStream.range(0, data.size())
             .filter(i -> which.test(present.get(data.position(i))))

@@ -1,6 +1,5 @@
 package io.coppice.console.join;
 
-import java.io.File;
 import io.coppice.agent.AgentData;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
@@ -11,6 +10,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.Figures;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileVisitOption;
@@ -30,8 +30,6 @@ public final class OwnData {
   private final Path path;
   private final Duration interval;
   private Dataset newest;
-
-  
 
   /** Stay in use until the newest data have fitted a run; null after that. */
   private Dataset earlier;
@@ -67,7 +65,8 @@ public final class OwnData {
     try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
       return files
           .filter(file -> all.startsWith(own) || !file.startsWith(own))
-          .map(Path::toFile).filter(File::canRead)
+          .map(Path::toFile)
+          .filter(File::canRead)
           .mapToLong(file -> SplitMix64.seed(file.hashCode(), file.length(), file.lastModified()))
           .sum();
     } catch (IOException | UncheckedIOException e) {
@@ -80,7 +79,8 @@ public final class OwnData {
     Dataset usable = usable(data);
     if (usable.people() < LEAST && !home.hasConsented()) {
       throw new DataFormatException(
-          "%s has %d samples of different people; a private run needs at least %d, or the sum could show them.",
+          "%s has %d samples of different people; a private run needs at least %d, or the"
+              + " sum could show them.",
           path, usable.people(), LEAST);
     }
     Dataset chosen = new Lots(home, data).choose(usable);
@@ -97,10 +97,10 @@ public final class OwnData {
   }
 
   private static Dataset usable(Dataset data) {
-return data.hasClasses() ? data.labelled() : data;
-}
+    return data.hasClasses() ? data.labelled() : data;
+  }
 
-private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
+  private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
     if (chosen.size() < all.size()) {
       say.accept(
           "%s uses %d of your %d samples. The others wait: at least %d people must change at once, or sums could show one."
@@ -131,7 +131,6 @@ private static void tellWaiting(String run, Dataset chosen, Dataset all, Consume
   private synchronized void take(Dataset data) {
     earlier = earlier == null ? newest : earlier;
     newest = data;
-    
   }
 
   synchronized Dataset newest() {
@@ -162,14 +161,14 @@ private static void tellWaiting(String run, Dataset chosen, Dataset all, Consume
   private synchronized Dataset choose(
       RunDefinition run, Dataset data, Dataset fitted, Consumer<String> say) {
     // First without the run, or the operator could choose classes that make any change a lot.
-Lots all = new Lots(home, data);
-Dataset lot = all.choose(usable(data));
-Lots ofRun = new Lots(home, data, run.dataSpec());
-Dataset chosen = ofRun.choose(all.within(fitted, lot));
+    Lots all = new Lots(home, data);
+    Dataset lot = all.choose(usable(data));
+    Lots ofRun = new Lots(home, data, run.dataSpec());
+    Dataset chosen = ofRun.choose(all.within(fitted, lot));
     tellWaiting("Run " + run.id(), chosen, fitted, say);
     if (chosen.people() >= LEAST && Consent.scalingFault(chosen, run.definition()).isEmpty()) {
       all.remember(lot); // otherwise the agent stays away
-ofRun.remember(chosen);
+      ofRun.remember(chosen);
     }
     return chosen;
   }

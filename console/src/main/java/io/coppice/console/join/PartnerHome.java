@@ -30,7 +30,7 @@ public record PartnerHome(String partner, Path directory) {
 
   public static final String INVITATION = "invitation";
 
-/** The question whether to take part at all. */
+  /** The question whether to take part at all. */
   static final String CONSENT = "consent";
 
   /** The question whether runs may bring networks of their own. */
@@ -92,7 +92,7 @@ public record PartnerHome(String partner, Path directory) {
     invitation.redeem(member, Partners.agentOf(partner, key()));
     write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
     write(INVITATION, invitation.text()); // people delete what they have downloaded
-return Log.of(member.cluster());
+    return Log.of(member.cluster());
   }
 
   /** Where the partner's data were last time. */

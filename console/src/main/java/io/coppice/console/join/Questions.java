@@ -1,7 +1,7 @@
 package io.coppice.console.join;
 
-import io.coppice.run.draft.Continuation;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
@@ -138,19 +138,33 @@ public final class Questions {
     // A newcomer calls before its first run, so the others need its words now.
     Optional<Set<Partner>> grown =
         joined(invited()).filter(all -> !all.stream().allMatch(sets::knows));
-    Stream<Set<Partner>> unanswered = Stream.concat(needed(runs), grown.stream()).filter(partners -> !sets.toRun(partners).orElse(false));
-List<Set<Partner>> open = Stream.concat(unanswered, needed(continuingStrangers(runs))).filter(partners -> !asked.contains(partners)).distinct().toList();
+    Stream<Set<Partner>> unanswered =
+        Stream.concat(needed(runs), grown.stream())
+            .filter(partners -> !sets.toRun(partners).orElse(false));
+    List<Set<Partner>> open =
+        Stream.concat(unanswered, needed(continuingStrangers(runs)))
+            .filter(partners -> !asked.contains(partners))
+            .distinct()
+            .toList();
     open.forEach(this::ask);
     return !open.isEmpty();
   }
 
   /** Runs that continue a model of partners who came and went while this one was away. */
-private List<RunDefinition> continuingStrangers(List<RunDefinition> runs) {
-List<String> strange = log.runs().stream().filter(run -> !run.partners().stream().allMatch(sets::knows)).map(RunDefinition::id).toList();
-return runs.stream().filter(run -> Continuation.from(run).filter(from -> strange.contains(from.getRun())).isPresent()).toList();
-}
+  private List<RunDefinition> continuingStrangers(List<RunDefinition> runs) {
+    List<String> strange =
+        log.runs().stream()
+            .filter(run -> !run.partners().stream().allMatch(sets::knows))
+            .map(RunDefinition::id)
+            .toList();
+    return runs.stream()
+        .filter(
+            run ->
+                Continuation.from(run).filter(from -> strange.contains(from.getRun())).isPresent())
+        .toList();
+  }
 
-private void ask(Set<Partner> partners) {
+  private void ask(Set<Partner> partners) {
     out.printf("%nA new set of partners: %s.%n", Agreements.names(partners));
     sets.agreed().stream()
         .map(
@@ -165,7 +179,8 @@ private void ask(Set<Partner> partners) {
                 out.printf(
                     "Comparing its sums with earlier ones shows what the data of %s add.%n",
                     names));
-    boolean areKnown = Stream.concat(partners.stream(), trained(partners).stream()).allMatch(sets::knows);
+    boolean areKnown =
+        Stream.concat(partners.stream(), trained(partners).stream()).allMatch(sets::knows);
     Set<Partner> former = areKnown ? Set.of() : showWords(partners);
     asked.add(partners);
     Optional<Boolean> answer =
@@ -174,8 +189,7 @@ private void ask(Set<Partner> partners) {
                 ? "Do you agree to train with this set?"
                 : "\nDid you hear the same words, and do you agree to train with this set?");
     if (answer.isEmpty()) {
-      out.printf(
-          "The question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
+      out.printf("The question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
     } else if (answer.get()) {
       agree(partners, former);
       out.println("Agreed.");
@@ -209,27 +223,32 @@ private void ask(Set<Partner> partners) {
    */
   private Set<Partner> showWords(Set<Partner> partners) {
     if (!isOwn(partners)) {
-throw UserError.failed("The relay shows another key in your name: warn the other partners.");
-}
-Set<Partner> former = trained(partners);
+      throw UserError.failed("The relay shows another key in your name: warn the other partners.");
+    }
+    Set<Partner> former = trained(partners);
     former.removeAll(partners);
-    out.printf("%nCall the other partners. Each one reads out the words next to its own name:%n%n%s", words(partners, partner -> isOwn(Set.of(partner))));
-if (!former.isEmpty()) {
-out.printf("%nThese have left. A partner who knew them reads out their words:%n%n%s", words(former, sets::knows));
-}
+    out.printf(
+        "%nCall the other partners. Each one reads out the words next to its own name:%n%n%s",
+        words(partners, partner -> isOwn(Set.of(partner))));
+    if (!former.isEmpty()) {
+      out.printf(
+          "%nThese have left. A partner who knew them reads out their words:%n%n%s",
+          words(former, sets::knows));
+    }
     return former;
   }
 
   private static String words(Set<Partner> partners, Predicate<Partner> isReadHere) {
-Formatter lines = new Formatter();
+    Formatter lines = new Formatter();
     int width = partners.stream().mapToInt(partner -> partner.getName().length()).max().orElse(1);
     for (Partner one : new TreeSet<>(partners)) {
-      lines.format("  %-" + width + "s  %s%s%n",
+      lines.format(
+          "  %-" + width + "s  %s%s%n",
           one.getName(),
           KeyWords.of(one.getName(), one.getPublicKey()),
           isReadHere.test(one) ? "   <- you read these" : "");
     }
-return lines.toString();
+    return lines.toString();
   }
 
   private void askConsent(Set<Partner> partners) {

@@ -205,11 +205,11 @@ class AccessTableTest {
   void namesInvalidLines() throws Exception {
     refuses(
         "agent reads topic coppice.runs",
-        ":2: there is no operation reads. Choose from alter, alter-configs, create, delete,"
+        ":2: there is no operation reads; choose from alter, alter-configs, create, delete,"
             + " describe, describe-configs, read, write.");
     refuses(
         "agent read queue coppice.runs",
-        ":2: there is no type of resource queue. Choose from cluster, group, topic,"
+        ":2: there is no type of resource queue; choose from cluster, group, topic,"
             + " transactional-id.");
     refuses(
         "agent read topic",

@@ -41,7 +41,7 @@ record ClassColumn(Optional<Column> column, String remark) {
         && !table.classLines().isEmpty()
         && table.columns().stream().noneMatch(ClassColumn::isPossible)) {
       return unknown(
-          "%s: The table seems to lie on its side, with the classes in this line. Save it with a"
+          "%s: The table seems to lie on its side, with the classes in this line; save it with a"
               + " row for each sample. If it has that, choose the column with --label.",
           table.classLines().getFirst());
     }
@@ -50,7 +50,7 @@ record ClassColumn(Optional<Column> column, String remark) {
       return found.isPresent()
           ? new ClassColumn(found, "")
           : unknown(
-              "%s has no column %s for the classes; it has %s. Choose one with --label.",
+              "%s has no column %s for the classes; it has %s; choose one with --label.",
               table.file(), wanted.get(), table.listed());
     }
     if (!table.pictures().isEmpty() && table.columns().size() < 2) {
@@ -129,7 +129,7 @@ record ClassColumn(Optional<Column> column, String remark) {
   /** Why a table cannot be learned. */
   static String onlyOne(Table table) {
     return format(
-        "%s has only the column %s. To learn, it needs one with the classes and others.",
+        "%s has only the column %s; to learn, it needs one with the classes and others.",
         table.file(), table.columns().getFirst().name());
   }
 

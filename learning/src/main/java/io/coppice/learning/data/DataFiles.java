@@ -69,7 +69,7 @@ final class DataFiles {
       read += Math.max(0, count);
       if (read > most) {
         throw new DataFormatException(
-            "%s becomes more than %d times as long. Unpack it if you trust it.", file, MOST_TIMES);
+            "%s becomes more than %d times as long; unpack it if you trust it.", file, MOST_TIMES);
       }
       return count;
     }

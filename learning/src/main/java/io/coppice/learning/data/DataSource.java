@@ -116,7 +116,7 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
     }
     if (files.size() > 1) {
       throw new DataFormatException(
-          "%s has several files that may be tables: %s. Name one of them.",
+          "%s has several files that may be tables: %s; name one of them.",
           directory, names(files));
     }
     if (folders.size() == 1) { // hubs and archives like one more folder
@@ -124,12 +124,12 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
     }
     if (folders.stream().anyMatch(DataSource::hasTable)) {
       throw new DataFormatException(
-          "%s has tables in several folders. Put their rows into one table, with a column for the"
+          "%s has tables in several folders; put their rows into one table, with a column for the"
               + " class.",
           directory);
     }
     throw new DataFormatException(
-        "%s has no data. Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a"
+        "%s has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a"
             + " directory of pictures per class, and the files of MNIST and CIFAR-10.",
         directory);
   }

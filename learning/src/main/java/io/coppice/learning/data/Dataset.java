@@ -346,7 +346,7 @@ public final class Dataset {
   public Dataset shaped(io.coppice.learning.nn.Shape input, PictureFit fit) {
     if (!features().isEmpty() && input.height() > 1) {
       throw new DataFormatException(
-          "The run takes pictures, and these data are a table. Name the folder with the pictures.");
+          "The run takes pictures, and these data are a table; name the folder with the pictures.");
     }
     Shape wanted = new Shape(input.channels(), input.height(), input.width(), shape.classes());
     return pixels
@@ -445,7 +445,7 @@ public final class Dataset {
   private void checkColumns(DataSpec spec) {
     if (spec.columns().isEmpty() && !features().isEmpty()) {
       throw new DataFormatException(
-          "The run does not name the columns of its tables, so its agents could mix them up."
+          "The run does not name the columns of its tables, so its agents could mix them up;"
               + " 'coppice data check TABLE --definition' prints what its definition needs.");
     }
     if (!spec.columns().isEmpty() && features().isEmpty()) {

@@ -155,7 +155,7 @@ public final class Datasets {
     }
     if (heldOut.isEmpty()) {
       throw new DataFormatException(
-          "%s has only one sample or group in each class, so none is left for tests. Add test data.",
+          "%s has only one sample or group in each class, so none is left for tests; add test data.",
           path);
     }
     int[] train = IntStream.range(0, all.size()).filter(i -> !heldOut.get(i)).toArray();

@@ -133,7 +133,7 @@ final class NumpyReader {
             .toArray();
     if (ones.length != 1 || labels.number(sample * classes + ones[0]) != 1) {
       throw new DataFormatException(
-          "%s[%d] must be a class, or zeros and a single one. For probabilities, save"
+          "%s[%d] must be a class, or zeros and a single one; for probabilities, save"
               + " y.argmax(axis=1).",
           labels.where(), sample);
     }

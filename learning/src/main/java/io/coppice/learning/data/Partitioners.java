@@ -46,7 +46,7 @@ public final class Partitioners {
     throw new IllegalArgumentException(
         "There is no partition '"
             + name
-            + "'. Use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or file:PATH.");
+            + "'; use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or file:PATH.");
   }
 
   private static double alpha(String name) {

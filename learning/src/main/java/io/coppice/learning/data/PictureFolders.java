@@ -261,7 +261,7 @@ final class PictureFolders {
               .orElse(folder.folders.getFirst()));
     }
     return format(
-        "%s has all its %,d pictures in one folder. Make a folder for each class, as in %s.",
+        "%s has all its %,d pictures in one folder; make a folder for each class, as in %s.",
         folder.path,
         folder.pictures.size(),
         folder.path.resolve("CLASS").resolve(folder.pictures.getFirst().getFileName()));
@@ -271,7 +271,7 @@ final class PictureFolders {
     if (classes.stream().anyMatch(folder -> folder.name().matches(NO_CLASS))
         && classes.stream().anyMatch(folder -> folder.name().matches(MASKS))) {
       throw new DataFormatException(
-          "%s has pictures and masks, so each pixel has a class. Coppice needs a folder for each"
+          "%s has pictures and masks, so each pixel has a class; Coppice needs a folder for each"
               + " class.",
           part.path);
     }
@@ -288,7 +288,7 @@ final class PictureFolders {
           Folder other = seen.putIfAbsent(inner.name(), folder);
           if (other != null) {
             throw new DataFormatException(
-                "%s and %s both have a folder %s, so the classes could be either. Put all"
+                "%s and %s both have a folder %s, so the classes could be either; put all"
                     + " pictures of a class into one folder.",
                 other.path, folder.path, inner.name());
           }

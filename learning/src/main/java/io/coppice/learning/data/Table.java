@@ -137,7 +137,7 @@ final class Table {
     int start = last + 1 - options.window();
     if (IntStream.range(start, last).anyMatch(row -> column.word(row) != column.word(last))) {
       throw new DataFormatException(
-          "%sThe next %d rows are one sample, but differ in %s. Write a file for each value.",
+          "%sThe next %d rows are one sample, but differ in %s; write a file for each value.",
           place(start), options.window(), name);
     }
     return column.word(last);
@@ -207,7 +207,7 @@ final class Table {
     Set<String> found = new HashSet<>(names);
     if (!parts.isEmpty() && columns.keySet().stream().noneMatch(found::contains)) {
       throw new DataFormatException(
-          "%s and %s have no column in common. Put all columns into one file.", file, first);
+          "%s and %s have no column in common; put all columns into one file.", file, first);
     }
     columns.keySet().forEach(name -> checkHas(file, found, name, first));
     names.forEach(name -> checkHas(first, columns.keySet(), name, file));
@@ -252,7 +252,7 @@ final class Table {
   private static void checkHas(Path file, Set<String> names, String name, Path other) {
     if (!names.contains(name)) {
       throw new DataFormatException(
-          "%s has no column %s, but %s has. To leave it out, write 'ignore: [%s]' in %s.",
+          "%s has no column %s, but %s has; to leave it out, write 'ignore: [%s]' in %s.",
           file, name, other, name, file.resolveSibling(TableOptions.FILE));
     }
   }

@@ -28,7 +28,7 @@ record TableInputs(
     for (Feature feature : features) {
       if (table.find(feature.name()).isEmpty()) {
         throw new DataFormatException(
-            "%s has no column %s, which the run needs. It has %s.",
+            "%s has no column %s, which the run needs; it has %s.",
             table.file(), feature.name(), DataSpec.listed(samples.features()));
       }
       Column column = table.column(feature.name());

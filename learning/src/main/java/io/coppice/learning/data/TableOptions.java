@@ -76,7 +76,7 @@ record TableOptions(
     String charset = encoding.orElse("UTF-8");
     checkArgument(
         Charset.forName(charset, null) != null,
-        "There is no encoding %s. Write UTF-8, Windows-1252 or UTF-16.",
+        "There is no encoding %s; write UTF-8, Windows-1252 or UTF-16.",
         charset);
   }
 
@@ -122,7 +122,7 @@ record TableOptions(
     String key = wrong.getPath().getFirst().getFieldName();
     return wrong instanceof UnrecognizedPropertyException
         ? format(
-            "There is no option %s. Choose from label, ignore, together, keep, window, stride,"
+            "There is no option %s; choose from label, ignore, together, keep, window, stride,"
                 + " gaps, ranges, encoding, separator, decimal, header.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);

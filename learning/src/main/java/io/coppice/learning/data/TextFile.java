@@ -53,11 +53,11 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
     }
     if (start.startsWith("\u00d0\u00cf")) {
       throw new DataFormatException(
-          path + " is from an old version of Excel. Save it as .xlsx or .csv.");
+          path + " is from an old version of Excel; save it as .xlsx or .csv.");
     }
     if (start.matches("(?is)\\s*<(!doctype|html).*")) {
       throw new DataFormatException(
-          path + " is a web page, not a table. Download the file that the page shows.");
+          path + " is a web page, not a table; download the file that the page shows.");
     }
     if (start.startsWith("\u00ff\u00fe") || start.startsWith("\u00fe\u00ff")) {
       return new TextFile(path, StandardCharsets.UTF_16, false);
@@ -68,7 +68,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
     }
     if (!isWestern(path) || hasZeros) {
       throw new DataFormatException(
-          "%s is not UTF-8. Write its encoding in %s, such as 'encoding: Shift_JIS'.",
+          "%s is not UTF-8; write its encoding in %s, such as 'encoding: Shift_JIS'.",
           path, path.resolveSibling(TableOptions.FILE));
     }
     return new TextFile(path, WINDOWS, true);

@@ -41,7 +41,7 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
       String network, int channels, int height, int width, int classes) {
     checkArgument(
         Networks.BY_NAME.containsKey(network),
-        "There is no network \"%s\". Choose from %s.",
+        "There is no network \"%s\"; choose from %s.",
         network,
         String.join(", ", Networks.BY_NAME.keySet()));
     checkArgument(classes >= 1, "A network needs an output, not %d.", classes);

@@ -48,7 +48,7 @@ final class Folding {
     Operator operator = OPERATORS.get(node.type());
     checkArgument(
         operator != null && !inputs.isEmpty(),
-        "%s is constant. Export the model with constants folded.",
+        "%s is constant; export the model with constants folded.",
         node);
     Attributes attributes = new Attributes(node);
     try {
@@ -75,7 +75,7 @@ final class Folding {
     long[] order = attributes.integers("perm");
     if (tensor.shape().size() != 2 || (order != null && order[0] != 1)) {
       throw new IllegalArgumentException(
-          "Only constant matrices are transposed. Export the model with constants folded.");
+          "Only constant matrices are transposed; export the model with constants folded.");
     }
     return tensor.transposed();
   }

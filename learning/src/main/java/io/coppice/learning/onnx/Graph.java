@@ -93,7 +93,7 @@ record Graph(
     if (found.size() != 1) {
       throw new IllegalArgumentException(
           String.format(
-              "The network has %d %ss%s. Export it with one.",
+              "The network has %d %ss%s; export it with one.",
               found.size(),
               what,
               found.stream()
@@ -109,13 +109,13 @@ record Graph(
     if (type != DataType.FLOAT_VALUE) {
       throw new IllegalArgumentException(
           String.format(
-              "Input \"%s\" is of type %s. Coppice trains on float32.",
+              "Input \"%s\" is of type %s; Coppice trains on float32.",
               input.getName(), DataType.forNumber(type)));
     }
     List<Dimension> shape = input.getType().getTensorType().getShape().getDimList();
     checkArgument(
         shape.size() >= 2 && shape.size() <= 4,
-        "Input \"%s\" has %d dimensions. Coppice reads a batch of vectors, signals or images:"
+        "Input \"%s\" has %d dimensions; Coppice reads a batch of vectors, signals or images:"
             + " 2 to 4 dimensions.",
         input.getName(),
         shape.size());
@@ -126,7 +126,7 @@ record Graph(
     if (size.getDimValue() < 1) {
       throw new IllegalArgumentException(
           String.format(
-              "Input \"%s\" has a dynamic dimension, %s. Only the batch may be dynamic: leave the"
+              "Input \"%s\" has a dynamic dimension, %s; only the batch may be dynamic: leave the"
                   + " others out of dynamic_axes.",
               input, size.getDimParam().isEmpty() ? "without a name" : size.getDimParam()));
     }

@@ -226,10 +226,10 @@ final class GraphReader {
   private void take(String layer, Role role, Tensor tensor) {
     Tensor.Origin origin = tensor.origin();
     checkArgument(
-        origin != null, "its parameters are computed. Export the model with constants folded");
+        origin != null, "its parameters are computed; export the model with constants folded");
     checkArgument(
         initializersInUse.add(origin.initializer()),
-        "several layers share \"%s\", which Coppice cannot train. Give each a module of its own",
+        "several layers share \"%s\", which Coppice cannot train; give each a module of its own",
         origin.initializer());
     origins.computeIfAbsent(layer, _ -> new EnumMap<>(Role.class)).put(role, origin);
   }

@@ -86,7 +86,7 @@ public final class OnnxNetwork {
     OnnxNetwork network = readTrained(file);
     if (predictsNumber(network.metadata())) {
       throw new DataFormatException(
-          file + " predicts a number. Networks from files must predict classes.");
+          file + " predicts a number; networks from files must predict classes.");
     }
     return network;
   }

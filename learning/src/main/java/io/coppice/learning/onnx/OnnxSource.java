@@ -59,7 +59,7 @@ final class OnnxSource {
   private static void checkSize(Path file, long bytes) {
     if (bytes > MOST_BYTES) {
       throw new DataFormatException(
-          "%s has %,d MiB. Coppice reads models of less than 2 GiB.", file, bytes >> 20);
+          "%s has %,d MiB; Coppice reads models of less than 2 GiB.", file, bytes >> 20);
     }
   }
 
@@ -99,12 +99,12 @@ final class OnnxSource {
     }
     if (!Files.isRegularFile(data)) {
       throw new DataFormatException(
-          "%s has its weights in %s, which is missing. Keep both files in one folder.",
+          "%s has its weights in %s, which is missing; keep both files in one folder.",
           model, location);
     }
     if (!data.toRealPath().startsWith(folder)) {
       throw new DataFormatException(
-          "%s has its weights in %s, outside its folder. Coppice does not read there.",
+          "%s has its weights in %s, outside its folder; Coppice does not read there.",
           model, location);
     }
     try (FileChannel channel = FileChannel.open(data)) {

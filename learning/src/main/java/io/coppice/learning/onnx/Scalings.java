@@ -28,7 +28,7 @@ final class Scalings {
       Value x, Tensor constant, boolean constantFirst, DoubleBinaryOperator operator) {
     checkArgument(
         x.isInput(),
-        "constants of shape %s would not be trained. Coppice reads them as the bias of a"
+        "constants of shape %s would not be trained; Coppice reads them as the bias of a"
             + " layer, or where they scale the network's input",
         constant.shape());
     List<Float> factors = new ArrayList<>();

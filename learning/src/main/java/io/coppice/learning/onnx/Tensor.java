@@ -95,7 +95,7 @@ final class Tensor {
   double[] values() {
     checkArgument(
         size() <= MOST_VALUES,
-        "A constant of shape %s is too large to compute with. Export the model with constants"
+        "A constant of shape %s is too large to compute with; export the model with constants"
             + " folded.",
         shape);
     return values.get();
@@ -213,7 +213,7 @@ final class Tensor {
   private static IllegalArgumentException wrongType(TensorProto proto) {
     return new IllegalArgumentException(
         String.format(
-            "Tensor \"%s\" is of type %s. Export the model in float32.",
+            "Tensor \"%s\" is of type %s; export the model in float32.",
             proto.getName(), DataType.forNumber(proto.getDataType())));
   }
 }

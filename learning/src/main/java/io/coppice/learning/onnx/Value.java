@@ -213,7 +213,7 @@ final class Value {
       }
       checkArgument(
           !value.taken,
-          "A value is used in several branches that do not meet again in one place. Coppice reads"
+          "A value is used in several branches that do not meet again in one place; Coppice reads"
               + " layers one after another, and blocks whose branches start at one value and end"
               + " in one sum, product or torch.cat.");
       value.taken = true;

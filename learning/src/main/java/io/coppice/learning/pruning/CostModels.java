@@ -156,7 +156,7 @@ public final class CostModels {
           throw new IllegalArgumentException(
               "There is no cost model '"
                   + name
-                  + "'. Use paper, paper:femnist, paper:celeba, paper:cifar10, paper:imagenet100"
+                  + "'; use paper, paper:femnist, paper:celeba, paper:cifar10, paper:imagenet100"
                   + " or file:PATH.");
     };
   }

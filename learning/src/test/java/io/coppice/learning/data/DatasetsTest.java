@@ -133,7 +133,7 @@ class DatasetsTest {
         .isInstanceOf(DataFormatException.class)
         .hasMessage(
             directory
-                + " has no data. Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a directory of"
+                + " has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a directory of"
                 + " pictures per class, and the files of MNIST and CIFAR-10.");
     Path missing = directory.resolve("missing");
     assertThatThrownBy(() -> Datasets.open(missing, Split.TEST))

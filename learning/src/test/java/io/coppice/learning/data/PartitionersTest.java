@@ -138,7 +138,7 @@ class PartitionersTest {
     assertThatThrownBy(() -> data.cell(1, "site"))
         .hasMessage(
             file
-                + ":4: The next 2 rows are one sample, but differ in site. Write a file for each"
+                + ":4: The next 2 rows are one sample, but differ in site; write a file for each"
                 + " value.");
   }
 
@@ -189,7 +189,7 @@ class PartitionersTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "even|There is no partition 'even'. Use iid, dirichlet:ALPHA (such as dirichlet:0.5),"
+        "even|There is no partition 'even'; use iid, dirichlet:ALPHA (such as dirichlet:0.5),"
             + " by:COLUMN or file:PATH.",
         "dirichlet:0|The alpha of a dirichlet partition is 0.0; it must be above 0.",
         "dirichlet:-1|The alpha of a dirichlet partition is -1.0; it must be above 0.",

@@ -61,7 +61,7 @@ class PeoplesPicturesTest {
       delimiter = '|',
       textBlock =
           """
-          class-in-file-name | CASE/train has all its 4 pictures in one folder. Make a folder for each class, as in CASE/train/CLASS/box.0.png.
+          class-in-file-name | CASE/train has all its 4 pictures in one folder; make a folder for each class, as in CASE/train/CLASS/box.0.png.
           """)
   void orTheMessageHelps(String name, String message) {
     Path path = CASES.resolve(name);
@@ -150,7 +150,7 @@ class PeoplesPicturesTest {
     Dataset table = Datasets.open(directory.resolve("test.csv"), Split.TEST);
     assertThatThrownBy(() -> table.fitToPredict(DataSpec.numbered(2), input))
         .hasMessage(
-            "The run takes pictures, and these data are a table. Name the folder with the"
+            "The run takes pictures, and these data are a table; name the folder with the"
                 + " pictures.");
   }
 

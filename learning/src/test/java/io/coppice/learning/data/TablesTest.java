@@ -63,7 +63,7 @@ class TablesTest {
         .isInstanceOf(DataFormatException.class)
         .hasMessage(file + ":3: There is no class 'perhaps' in this run; its classes are no, yes.");
     assertThatThrownBy(() -> data.fit(spec(List.of("perhaps", "yes"), "c")))
-        .hasMessage(file + " has no column c, which the run needs. It has a, b.");
+        .hasMessage(file + " has no column c, which the run needs; it has a, b.");
     assertThatThrownBy(() -> data.fit(DataSpec.numbered(2)))
         .hasMessageContaining("The run does not name the columns of its tables");
   }
@@ -112,7 +112,7 @@ class TablesTest {
     Path file = directory.resolve("a.csv");
     assertRefused("", file + " is empty; its first line must name the columns.");
     assertRefused("a,label\n", file + " has 0 rows and 2 columns;");
-    assertRefused("label\n1\n", file + " has only the column label. To learn, it needs one");
+    assertRefused("label\n1\n", file + " has only the column label; to learn, it needs one");
     assertRefused("a,b\n1,2\n", file + ": Which column holds the classes?");
     assertRefused("a,label\n1,2\n3,4\n5,6,7\n", file + ":4 has 3 cells, but there are 2 columns");
   }
@@ -129,13 +129,13 @@ class TablesTest {
     Dataset data = read("id,a,species\nx1,1,cat\nx2,2,dog\n");
     assertThat(data.features()).containsExactly("a");
     assertThat(data.className(1)).isEqualTo("dog");
-    assertOptionsRefused("lable: a", ": There is no option lable. Choose from label, ignore,");
+    assertOptionsRefused("lable: a", ": There is no option lable; choose from label, ignore,");
     assertOptionsRefused("label: b", "a.csv has no column b for the classes; it has a, label.");
     assertOptionsRefused("ignore: [b]", ": 'ignore' names a column b, which ");
     assertOptionsRefused("window: 0", ": window and stride must be at least 1.");
     assertOptionsRefused("window: x", ": window has a wrong value; write it like");
     assertOptionsRefused("decimal: point", ": decimal must be \".\" or \",\".");
-    assertOptionsRefused("encoding: none", ": There is no encoding none. Write UTF-8,");
+    assertOptionsRefused("encoding: none", ": There is no encoding none; write UTF-8,");
     assertOptionsRefused("separator: ab", ": separator must be a single character or the word tab");
     assertOptionsRefused("- label", " must hold options, such as 'label: species'.");
     assertOptionsRefused("label: [", " cannot be read as YAML: ");

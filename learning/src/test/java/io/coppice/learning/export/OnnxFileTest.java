@@ -360,7 +360,7 @@ class OnnxFileTest {
     assertThat(number(new Target(1000, 250, "EUR"))).isCloseTo(1000 + 250 * scaled, within(0.01f));
     assertThatThrownBy(() -> OnnxNetwork.read(temporary.resolve("model.onnx")))
         .hasMessageEndingWith(
-            "model.onnx predicts a number. Networks from files must predict classes.");
+            "model.onnx predicts a number; networks from files must predict classes.");
   }
 
   private float number(Target target) throws Exception {

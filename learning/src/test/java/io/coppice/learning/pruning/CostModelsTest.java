@@ -93,7 +93,7 @@ class CostModelsTest {
             "The cost model paper:celeba is for 5 prunable layers, but the model has 4: use paper,"
                 + " which fits any network.");
     assertThatThrownBy(() -> CostModels.named("free", CONV2, CONV2_POSITIONS, 5))
-        .hasMessageStartingWith("There is no cost model 'free'. Use paper, paper:femnist");
+        .hasMessageStartingWith("There is no cost model 'free'; use paper, paper:femnist");
     assertThatThrownBy(() -> CostModels.named("paper", CONV2, new int[] {1, 1, 1}, 5))
         .hasMessageContaining("output positions of 4 prunable layers");
     assertThatThrownBy(() -> CostModels.named("paper", CONV2, new int[] {1, 1, 1, 0}, 5))

@@ -74,7 +74,7 @@ public final class Continuation {
   }
 
   /** The newest finished run that has a model. */
-public static Optional<RunView> newest(List<RunView> runs) {
+  public static Optional<RunView> newest(List<RunView> runs) {
     return runs.reversed().stream()
         .filter(view -> view.finished().isPresent() && view.lastClosedRound() >= 0)
         .findFirst();

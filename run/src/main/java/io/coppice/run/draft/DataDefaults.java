@@ -109,7 +109,7 @@ public final class DataDefaults {
   public static void checkCanPublish(String option, Dataset data) {
     if (!data.features().isEmpty() && data.size() < LEAST_PUBLISHED) {
       throw UserError.badInput(
-          "%s has %d samples. With fewer than %d, the means in a definition could reveal single"
+          "%s has %d samples; with fewer than %d, the means in a definition could reveal single"
               + " ones.",
           option, data.size(), LEAST_PUBLISHED);
     }
@@ -258,7 +258,7 @@ public final class DataDefaults {
     }
     if (classes < network.classes() && !isNumbered) {
       throw UserError.badInput(
-          "--data has %d classes; %s knows %d. Name all of them, in its order: --set"
+          "--data has %d classes; %s knows %d; name all of them, in its order: --set"
               + " data.classes=[a, b, ...].",
           classes, file.getFileName(), network.classes());
     }

@@ -679,7 +679,7 @@ public final class RunState {
         ? Optional.empty()
         : fault(
             RejectReason.NOT_A_PARTICIPANT,
-            "Without agent %s, run %s has too few agents that answer: %d. Its quorum is %d%s.",
+            "Without agent %s, run %s has too few agents that answer: %d; its quorum is %d%s.",
             agentId,
             run.id(),
             left.size(),

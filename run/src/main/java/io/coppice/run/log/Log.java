@@ -151,7 +151,7 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
         IllegalArgumentException::new);
     checkArgument(
         find(Optional.of(run.getRunId())).isEmpty(),
-        "Run %s already exists. Choose another id.",
+        "Run %s already exists; choose another id.",
         run.getRunId());
     String id = run.getRunId();
     try (TransactionalWriter writer = writer(id)) {
@@ -239,7 +239,8 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
               .filter(metric -> metric.getEvent() instanceof RunArchived)
               .isPresent()) {
             throw UserError.failed(
-                "Run %s is archived: ask the operator for its bundle, which 'coppice audit' reads with --bundle.",
+                "Run %s is archived: ask the operator for its bundle, which 'coppice"
+                    + " audit' reads with --bundle.",
                 run.id());
           }
         });

@@ -12,7 +12,7 @@ abstract class FixedMask extends UndecidedPolicy {
     PolicyChecks.noInitialPruning(this, run);
     checkArgument(
         run.getStart() != null,
-        "Policy %s needs the mask of a finished run. 'coppice compare' sets it.",
+        "Policy %s needs the mask of a finished run; 'coppice compare' sets it.",
         name());
   }
 }

@@ -90,7 +90,7 @@ public interface MaskPolicy {
   static MaskPolicy named(String name) {
     checkArgument(
         !Policies.REMOVED.contains(name),
-        "Policy %s was removed. Only the version that made a run with it can verify or continue it.",
+        "Policy %s was removed; only the version that made a run with it can verify or continue it.",
         name);
     return all().stream()
         .filter(policy -> policy.name().equals(name))
@@ -100,7 +100,7 @@ public interface MaskPolicy {
                 new IllegalArgumentException(
                     "There is no pruning policy '"
                         + name
-                        + "'. Choose from "
+                        + "'; choose from "
                         + String.join(", ", all().stream().map(MaskPolicy::name).toList())
                         + "."));
   }

@@ -41,7 +41,7 @@ public final class Online implements MaskPolicy {
     PolicyChecks.fullMask(this, run);
     checkArgument(
         ImportedNetwork.density(run) >= 1,
-        "Policy online compares all weights by size, but model.file is pruned already. Use"
+        "Policy online compares all weights by size, but model.file is pruned already; use"
             + " another policy.");
     checkArgument(
         run.getEvaluation().getEvery() < run.getRounds(),

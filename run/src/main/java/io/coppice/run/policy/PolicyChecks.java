@@ -29,7 +29,7 @@ final class PolicyChecks {
   static void noInitialPruning(MaskPolicy policy, TrainingRun run) {
     checkArgument(
         run.getInitialPruning() == null,
-        "Policy %s decides the mask of round 0 itself. Remove pruning.initial.",
+        "Policy %s decides the mask of round 0 itself; remove pruning.initial.",
         policy.name());
   }
 
@@ -38,7 +38,7 @@ final class PolicyChecks {
     noInitialPruning(policy, run);
     checkArgument(
         run.getStart() == null,
-        "Policy %s starts with all weights. It cannot use the mask of another run.",
+        "Policy %s starts with all weights; it cannot use the mask of another run.",
         policy.name());
   }
 }

@@ -78,7 +78,7 @@ public final class UnitPruning implements MaskPolicy {
         run.getRounds());
     checkArgument(
         ImportedNetwork.isComputable(run),
-        "Policy units needs to know the network's layers, which an .npz file does not have. Use"
+        "Policy units needs to know the network's layers, which an .npz file does not have; use"
             + " an ONNX file.");
   }
 

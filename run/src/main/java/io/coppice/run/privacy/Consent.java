@@ -81,7 +81,7 @@ public record Consent(Optional<String> definition, int samples) {
     }
     if (run.getModel() != null && definition.isEmpty()) {
       return Optional.of(
-          ("Private run %s has a network of its own. Crafted weights could make sums show single"
+          ("Private run %s has a network of its own, whose weights could make sums show single"
                   + " samples: read 'coppice run show %s', and allow it with --definition %s.")
               .formatted(run.getRunId(), run.getRunId(), digest.substring(0, LEAST_DIGITS)));
     }
@@ -135,10 +135,9 @@ public record Consent(Optional<String> definition, int samples) {
                 areApart || SumRules.beginsWithConvolution(run)
                     ? Optional.empty()
                     : Optional.of(
-                        "The run does not scale this data to mean 0 and deviation 1. In a private"
-                            + " run whose network begins with a linear layer, sums could then show"
-                            + " single samples: set data.means and data.deviations, or choose"
-                            + " another network."));
+                        "The run does not scale this data to mean 0 and deviation 1, so"
+                            + " sums could show single samples: set data.means and"
+                            + " data.deviations."));
   }
 
   private static Optional<String> farInput(double[] means, int channels) {
@@ -153,8 +152,8 @@ public record Consent(Optional<String> definition, int samples) {
         .mapToObj(
             channel ->
                 String.format(
-                    "Input %d is more than %d deviations from the run's mean. Is that another unit?"
-                        + " In a private run, such a scaling could make sums show single samples.",
+                    "Input %d is more than %d deviations from the run's mean, so sums"
+                        + " could show single samples: check its unit.",
                     channel + 1, FAR_DEVIATIONS))
         .findFirst();
   }

@@ -68,7 +68,7 @@ public record Invitation(
       throw UserError.badInput(e, "There is no readable file " + file + ".");
     } catch (GeneralSecurityException | IllegalArgumentException | DateTimeParseException e) {
       throw UserError.badInput(
-          e, file + " is not an invitation, or it is damaged. Ask the operator for another one.");
+          e, file + " is not an invitation, or it is damaged; ask the operator for another one.");
     }
   }
 
@@ -79,12 +79,12 @@ public record Invitation(
 
   /** Writes a file that only its owner can read. */
   public void write(Path file) throws IOException {
-WholeFile.writeSecret(file, text().getBytes(UTF_8));
-}
+    WholeFile.writeSecret(file, text().getBytes(UTF_8));
+  }
 
-/** The content of its file, with the secret. */
-public String text() {
-StringBuilder text = new StringBuilder(String.format(HEAD, partner, expires));
+  /** The content of its file, with the secret. */
+  public String text() {
+    StringBuilder text = new StringBuilder(String.format(HEAD, partner, expires));
     text.append("address=").append(address).append('\n');
     text.append("partner=").append(partner).append('\n');
     text.append("expires=").append(expires).append('\n');

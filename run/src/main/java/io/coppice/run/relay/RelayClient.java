@@ -217,7 +217,7 @@ public final class RelayClient {
       throw new RelayException(
           0,
           failure,
-          "%s shows a certificate that neither the invitation nor this machine trusts. Ask for a"
+          "%s shows a certificate that neither the invitation nor this machine trusts; ask for a"
               + " new invitation, or install the certificate of your proxy.",
           membership.address());
     }

@@ -138,7 +138,7 @@ public final class Rules {
     expect(
         run.getTraining().getServerOptimiser() != ServerOptimiser.ADAM || rate <= LARGEST_ADAM_RATE,
         "training.server-learning-rate",
-        "training.server-learning-rate is %s; with adam it must be at most %s. For larger ones, set"
+        "training.server-learning-rate is %s; with adam it must be at most %s; for larger ones, set"
             + " training.server-optimiser to plain.",
         rate,
         LARGEST_ADAM_RATE);

@@ -75,7 +75,8 @@ public final class Absence {
           case CONSENT -> "its owner has not agreed to this definition";
           case UNANSWERED ->
               "its owner has not answered yet; 'coppice join' asks about the partners";
-          case DECLINED -> "its owner has not agreed to these partners; 'coppice run finish' ends the run";
+          case DECLINED ->
+              "its owner has not agreed to these partners; 'coppice run finish' ends the run";
           case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
           case KEYS -> "its keeper has lost its keys for this run; start a new run";
           case LOG -> "it has found a fault in the log; 'coppice audit verify' checks the log";

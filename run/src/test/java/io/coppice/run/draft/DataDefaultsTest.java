@@ -106,6 +106,6 @@ class DataDefaultsTest {
     Dataset few = table(18);
     assertThatThrownBy(() -> DataDefaults.checkCanPublish("--data", few))
         .isInstanceOf(UserError.class)
-        .hasMessageStartingWith("--data has 18 samples. With fewer than 20, the means");
+        .hasMessageStartingWith("--data has 18 samples; with fewer than 20, the means");
   }
 }

@@ -359,7 +359,7 @@ class RunStateTest {
     exclude("a", false);
     refuses(() -> exclude("a", false), "agentId");
     assertThat(run.refusal(RunAction.EXCLUDE, "b").orElseThrow().detail())
-        .isEqualTo("Without agent b, run run has too few agents that answer: 1. Its quorum is 2.");
+        .isEqualTo("Without agent b, run run has too few agents that answer: 1; its quorum is 2.");
   }
 
   private void exclude(String agent, boolean readmitted) {

@@ -44,10 +44,10 @@ class MaskPolicyTest {
             "snip",
             "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
-        .hasMessageStartingWith("There is no pruning policy 'magic'. Choose from iterative, ");
+        .hasMessageStartingWith("There is no pruning policy 'magic'; choose from iterative, ");
     assertThatThrownBy(() -> MaskPolicy.named("fedtiny"))
         .hasMessage(
-            "Policy fedtiny was removed. Only the version that made a run with it can verify or"
+            "Policy fedtiny was removed; only the version that made a run with it can verify or"
                 + " continue it.");
   }
 

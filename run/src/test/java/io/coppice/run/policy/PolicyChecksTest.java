@@ -44,7 +44,7 @@ class PolicyChecksTest {
     definition.setInitialPruning(new InitialPruning(20, 1, 1, 1, 0.5, 0.1, 5, 1000L));
     assertRefused(
         definition,
-        "Policy " + policy + " decides the mask of round 0 itself. Remove pruning.initial.");
+        "Policy " + policy + " decides the mask of round 0 itself; remove pruning.initial.");
   }
 
   @ParameterizedTest
@@ -52,7 +52,7 @@ class PolicyChecksTest {
   void rejectsTheMaskOfAnotherRun(String policy) {
     assertRefused(
         PolicyRun.definition(policy, 0.5).setStart(START),
-        "Policy " + policy + " starts with all weights. It cannot use the mask of another run.");
+        "Policy " + policy + " starts with all weights; it cannot use the mask of another run.");
   }
 
   @Test
@@ -77,10 +77,10 @@ class PolicyChecksTest {
   void fixedMasksNeedASourceRun() {
     assertRefused(
         PolicyRun.definition("reinit", null),
-        "Policy reinit needs the mask of a finished run. 'coppice compare' sets it.");
+        "Policy reinit needs the mask of a finished run; 'coppice compare' sets it.");
     assertRefused(
         PolicyRun.definition("random-reinit", null).setInitialSeed(8L),
-        "Policy random-reinit needs the mask of a finished run. 'coppice compare' sets it.");
+        "Policy random-reinit needs the mask of a finished run; 'coppice compare' sets it.");
     assertRefused(
         PolicyRun.definition("random-reinit", null).setStart(START),
         "Policy random-reinit needs a seed; 'coppice compare' sets it.");

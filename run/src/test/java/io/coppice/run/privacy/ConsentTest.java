@@ -111,7 +111,7 @@ class ConsentTest {
   @Test
   void scalingMustFitTheData() {
     assertThat(scaling("mlp", 0.4, 0.3)).isEmpty();
-    assertThat(scaling("lenet5", 0.8, 0.001)).get().asString().contains("another unit?");
+    assertThat(scaling("lenet5", 0.8, 0.001)).get().asString().contains("check its unit");
     // Most values are near 0, so the others count hundreds of times as much.
     assertThat(scaling("mlp", 0.38, 0.01)).get().asString().contains("mean 0 and deviation 1");
     // All samples are nearly the same.

@@ -54,7 +54,7 @@ final class Ed25519Keys {
       return ((EdECPrivateKey) key).getBytes().orElseThrow();
     } catch (InvalidKeySpecException e) {
       throw new KeyFileException(
-          e, "%s holds no Ed25519 key. 'coppice keys create' makes such a key.", where);
+          e, "%s holds no Ed25519 key; 'coppice keys create' makes such a key.", where);
     } catch (NoSuchAlgorithmException e) {
       throw missing(e);
     }

@@ -60,7 +60,7 @@ public final class KeyFile {
       return pair;
     } catch (FileAlreadyExistsException e) {
       throw new KeyFileException(
-          e, path + " already exists. Keys are never overwritten; choose another name.");
+          e, path + " already exists, and keys are never overwritten; choose another name.");
     } catch (IOException e) {
       String why = WholeFile.obstacle(path).orElseGet(() -> reason(e));
       throw new KeyFileException(e, path + " cannot be written: " + why + ".");
@@ -81,7 +81,7 @@ public final class KeyFile {
       }
       if (content.length > 0 && content[0] == DER_SEQUENCE) {
         throw new KeyFileException(
-            "%s is not PEM. If it is PKCS#12, convert it: openssl pkcs12 -in %s -nocerts -noenc"
+            "%s is not PEM; if it is PKCS#12, convert it: openssl pkcs12 -in %s -nocerts -noenc"
                 + " -out key.pem",
             path, path);
       }

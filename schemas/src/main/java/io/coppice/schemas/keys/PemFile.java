@@ -84,10 +84,10 @@ final class PemFile {
         switch (label) {
           case PUBLIC_KEY -> path + " holds only a public key; signing needs the private one.";
           case "ENCRYPTED PRIVATE KEY" ->
-              path + " holds an encrypted key. Decrypt it with 'openssl pkey'.";
+              path + " holds an encrypted key; decrypt it with 'openssl pkey'.";
           default ->
               String.format(
-                  "%s holds a block %s; it must be PRIVATE KEY with an Ed25519 key. 'coppice keys"
+                  "%s holds a block %s; it must be PRIVATE KEY with an Ed25519 key; 'coppice keys"
                       + " create' makes one.",
                   path, label);
         });

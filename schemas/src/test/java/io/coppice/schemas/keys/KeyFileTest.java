@@ -60,11 +60,11 @@ class KeyFileTest {
       textBlock =
           """
           none.pem            | There is no key file FILE.
-          rsa.pem             | FILE holds no Ed25519 key. 'coppice keys create' makes such a key.
-          ed448.pem           | FILE holds no Ed25519 key. 'coppice keys create' makes such a key.
-          rsa-traditional.pem | FILE holds a block RSA PRIVATE KEY; it must be PRIVATE KEY with an Ed25519 key. 'coppice keys create' makes one.
-          encrypted.pem       | FILE holds an encrypted key. Decrypt it with 'openssl pkey'.
-          ed25519.p12         | FILE is not PEM. If it is PKCS#12, convert it: openssl pkcs12 -in FILE -nocerts -noenc -out key.pem
+          rsa.pem             | FILE holds no Ed25519 key; 'coppice keys create' makes such a key.
+          ed448.pem           | FILE holds no Ed25519 key; 'coppice keys create' makes such a key.
+          rsa-traditional.pem | FILE holds a block RSA PRIVATE KEY; it must be PRIVATE KEY with an Ed25519 key; 'coppice keys create' makes one.
+          encrypted.pem       | FILE holds an encrypted key; decrypt it with 'openssl pkey'.
+          ed25519.p12         | FILE is not PEM; if it is PKCS#12, convert it: openssl pkcs12 -in FILE -nocerts -noenc -out key.pem
           ed25519.pub.pem     | FILE holds only a public key; signing needs the private one.
           """)
   void rejectsFilesThatAreNotKeys(String file, String sentence) {
@@ -90,7 +90,7 @@ class KeyFileTest {
         ": The block PRIVATE KEY is not base64.");
     refuses(
         write(openssl("ed25519.pem").replace("MC4C", "MC4D")),
-        " holds no Ed25519 key. 'coppice keys create' makes such a key.");
+        " holds no Ed25519 key; 'coppice keys create' makes such a key.");
   }
 
   private static void refuses(Path file, String sentence) {
@@ -116,7 +116,7 @@ class KeyFileTest {
 
     assertThatThrownBy(() -> KeyFile.create(file))
         .isInstanceOf(KeyFileException.class)
-        .hasMessage(file + " already exists. Keys are never overwritten; choose another name.");
+        .hasMessage(file + " already exists, and keys are never overwritten; choose another name.");
     assertThat(Files.readAllBytes(file)).isEqualTo(content);
     Path nowhere = temporary.resolve("none").resolve("agent.pem");
     assertThatThrownBy(() -> KeyFile.create(nowhere))
