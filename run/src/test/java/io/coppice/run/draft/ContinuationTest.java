@@ -147,7 +147,7 @@ class ContinuationTest {
     assertThat(mask.keptPerLayer())
         .containsExactly(3 * 25, 8 * 3 * 25, 37 * 8 * 25, 27 * 37, 3 * 27);
     assertThat(targetCost()).isBetween(cost - 0.01, cost + 0.01);
-    assertThat(Digests.hex(ContentDigest.of(next.getModel()))).startsWith("GOLDEN");
+    assertThat(Digests.hex(ContentDigest.of(next.getModel()))).startsWith("f4556e90a74dde6a");
   }
 
   @Test
