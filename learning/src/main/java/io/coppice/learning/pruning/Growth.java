@@ -23,7 +23,7 @@ public final class Growth {
 
   private Growth() {}
 
-  /** A copy of a model's parameters in which exactly the pruned weights are 0. */
+  /** A copy of a model's parameters in which only the pruned weights are 0. */
   public static float[] marked(float[] parameters, Mask mask) {
     float[] marked = parameters.clone();
     for (ParameterTensor weight : mask.layout().prunable()) {
@@ -32,6 +32,10 @@ public final class Growth {
       }
     }
     mask.zeroPruned(marked);
+    // A layer of zeros would count as not pruned at all, so it keeps one weight.
+    IntStream.range(0, mask.layout().prunable().size())
+        .filter(layer -> mask.kept(layer) == 0)
+        .forEach(layer -> marked[mask.layout().prunable().get(layer).offset()] = ACTIVE_ZERO);
     return marked;
   }
 
