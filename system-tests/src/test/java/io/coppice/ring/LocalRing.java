@@ -1,5 +1,6 @@
 package io.coppice.ring;
 
+import io.coppice.run.privacy.Consent;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -189,7 +190,7 @@ final class LocalRing extends Ring {
         new AgentRunner(
             wayOf(id),
             run,
-            new AgentIdentity(id, key),
+            new AgentIdentity(id, key, Consent.TRIAL, Optional.empty()),
             () -> new AgentData(share(id), Optional.of(test), Optional.empty()),
             device,
             itsLink,

@@ -1,5 +1,6 @@
 package io.coppice.ring;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Lineage;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs that continue from each other, side by side. Plain 'last' needs a log of its own. */
+@Tag("slow")
 class SeriesTest {
 
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
