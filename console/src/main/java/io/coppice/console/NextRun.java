@@ -97,7 +97,7 @@ final class NextRun {
     return explained(
         () ->
             Continuation.network(
-                Continuation.settings(draft, earlier, inCoalition), earlier, link, found));
+                Continuation.settings(draft, earlier, inCoalition), earlier, link, trained.mask(), found));
   }
 
   /** Returns the classes that the model does not know. Their samples count as mistakes. */

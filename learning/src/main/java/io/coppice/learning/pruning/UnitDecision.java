@@ -88,6 +88,7 @@ public final class UnitDecision {
    * @param steps by group: the number of units left is a multiple of it
    * @param maxDecrease largest share of a group's units that may go, but always one step
    * @param bound the cost to reach
+   * @param enough at most the bound; savings below this cost count for nothing
    */
   public static Result decide(
       Units units,
@@ -96,9 +97,8 @@ public final class UnitDecision {
       double[] costs,
       int[] steps,
       double maxDecrease,
-      double bound) {
-    return new UnitDecision(units, costs, active)
-        .decide(active, importance, steps, maxDecrease, bound);
+      double bound, double enough) { return new UnitDecision(units, costs, active)
+        .decide(active, importance, steps, maxDecrease, bound, enough);
   }
 
   /** The cost of a network with these units. */
@@ -107,8 +107,7 @@ public final class UnitDecision {
   }
 
   private Result decide(
-      BitSet active, double[] importance, int[] steps, double maxDecrease, double bound) {
-    List<Queue> queues = new ArrayList<>();
+      BitSet active, double[] importance, int[] steps, double maxDecrease, double bound, double enough) { List<Queue> queues = new ArrayList<>();
     for (int g = 0; g < steps.length; g++) {
       Units.Group group = units.groups().get(g);
       if (!group.fixed()) {
@@ -130,7 +129,7 @@ public final class UnitDecision {
       for (Queue queue : queues) {
         List<Integer> block = queue.next();
         if (!block.isEmpty()) {
-          double ratio = sum(importance, block) / saved(block);
+          double ratio = sum(importance, block) / Math.min(saved(block), cost() - enough);
           if (best == null || ratio <= lowest) {
             best = queue;
             lowest = ratio;

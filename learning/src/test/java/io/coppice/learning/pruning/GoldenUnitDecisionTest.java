@@ -58,7 +58,7 @@ class GoldenUnitDecisionTest {
             costs,
             JSON.convertValue(json.get("steps"), int[].class),
             json.get("max_decrease").doubleValue(),
-            json.get("bound").doubleValue() * UnitDecision.cost(units, all, costs));
+            json.get("bound").doubleValue() * UnitDecision.cost(units, all, costs), 0);
 
     assertThat(units.groups()).hasSize(expected.get("groups").size());
     for (int g = 0; g < units.groups().size(); g++) {

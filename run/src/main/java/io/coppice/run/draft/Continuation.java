@@ -1,5 +1,7 @@
 package io.coppice.run.draft;
 
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.model.Mask;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.ContinuedModel;
@@ -133,7 +135,7 @@ public final class Continuation {
   public static RunDraft settings(RunDraft draft, RunDefinition earlier, boolean inCoalition) {
     TrainingRun run = earlier.definition();
     RunDraft next = draft.orElse(PRIVACY, String.valueOf(earlier.isPrivate()));
-    String policy = draft.text(POLICY).orElseGet(() -> policy(draft, run));
+    String policy = policy(draft, run);
     List<String> dropped = new ArrayList<>(List.of("model.(file|classes)|pruning.initial.*"));
     if (inCoalition && next.isPrivate()) {
       dropped.add(MEMBERS);
@@ -165,12 +167,9 @@ public final class Continuation {
 
   /** Other policies than units would prune further in every run, so their masks stay fixed. */
   private static String policy(RunDraft draft, TrainingRun earlier) {
-    if (hasDensity(draft)) {
-      return "prunefl";
-    }
-    return draft.text(COST).isPresent() || earlier.getPruning().getPolicy().equals(UnitPruning.NAME)
-        ? UnitPruning.NAME
-        : RunDefinition.CONVENTIONAL;
+    boolean cuts = draft.text(COST).isPresent() || isCut(earlier);
+String usual = cuts ? UnitPruning.NAME : RunDefinition.CONVENTIONAL;
+return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
   }
 
   private static boolean hasDensity(RunDraft draft) {
@@ -184,7 +183,7 @@ public final class Continuation {
    * @throws IllegalArgumentException if the network cannot have these classes
    */
   public static RunDraft network(
-      RunDraft draft, RunDefinition earlier, EarlierRound from, List<String> found) {
+      RunDraft draft, RunDefinition earlier, EarlierRound from, Mask mask, List<String> found) {
     DataSpec old = earlier.dataSpec();
     List<String> classes = draft.data("classes").classes();
     if (classes.isEmpty()) {
@@ -205,19 +204,22 @@ public final class Continuation {
             .orValue(
                 "model.file",
                 ContinuedModel.toLog(earlier, from, outputs, layout -> new float[layout.size()]));
-    if (outputs > old.outputs()
-        && earlier.definition().getPruning().getPolicy().equals(UnitPruning.NAME)
-        && draft
-            .text(POLICY)
-            .orElseGet(() -> policy(draft, earlier.definition()))
-            .equals(UnitPruning.NAME)) {
-      // The target is a share of the full network, which has grown.
-      double cost =
-          earlier.definition().getPruning().getTargetCost()
-              * UnitPruning.cost(earlier.architecture());
-      return next.orValue(
-          COST, cost / UnitPruning.cost(ContinuedModel.network(earlier, outputs).orElseThrow()));
-    }
-    return next;
-  }
+boolean cutsAgain = isCut(earlier.definition()) && policy(draft, earlier.definition()).equals(UnitPruning.NAME);
+return cutsAgain ? next.orValue(COST, targetCost(earlier, mask, outputs)) : next;
+}
+
+private static boolean isCut(TrainingRun run) { return run.getPruning().getPolicy().equals(UnitPruning.NAME); }
+
+/**
+ * The cost that the first run of a series has reached. Later ones keep their target: each cut ends
+ * a little below it, so the model would shrink forever.
+ */
+private static double targetCost(RunDefinition earlier, Mask mask, int classes) {
+Architecture network = earlier.architecture();
+Architecture wider = ContinuedModel.network(earlier, classes).orElseThrow();
+double full = UnitPruning.cost(network, Mask.full(network.layout()));
+double reached = from(earlier).isEmpty() ? Math.nextUp(UnitPruning.cost(network, mask) / full) : 1;
+double share = Math.min(reached, earlier.definition().getPruning().getTargetCost());
+return share * (full / UnitPruning.cost(wider, Mask.full(wider.layout())));
+}
 }

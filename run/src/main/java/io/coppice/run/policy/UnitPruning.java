@@ -1,5 +1,6 @@
 package io.coppice.run.policy;
 
+import io.coppice.schemas.ModelDefinition;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.learning.model.Mask;
@@ -109,12 +110,10 @@ public final class UnitPruning implements MaskPolicy {
     return new Cut(run);
   }
 
-  /** The cost of a network with all its units. */
-  public static double cost(Architecture network) {
+  /** The cost of a network with the units that a mask leaves. */
+ public static double cost(Architecture network, Mask mask) {
     Units units = Units.of(network.stack());
-    BitSet all = new BitSet();
-    all.set(0, units.count());
-    return UnitDecision.cost(units, all, costs(network.stack(), units));
+    BitSet active = new UnitMasks(units, network.layout()).active(mask); return UnitDecision.cost(units, active, costs(network.stack(), units));
   }
 
   private static double[] costs(LayerStack stack, Units units) {
@@ -140,7 +139,7 @@ public final class UnitPruning implements MaskPolicy {
       this.masks = new UnitMasks(units, run.layout());
       this.costs = costs(stack, units);
       this.steps = units.groups().stream().mapToInt(Cut::step).toArray();
-      this.fullCost = UnitPruning.cost(run.architecture());
+      BitSet all = new BitSet(); all.set(0, units.count()); this.fullCost = UnitDecision.cost(units, all, costs);
     }
 
     /** Of a weight. Masks cannot change the cost of other layers. */
@@ -169,7 +168,9 @@ public final class UnitPruning implements MaskPolicy {
       decisions = Math.min(decisions + 1, DECISIONS);
       double target = run.definition().getPruning().getTargetCost();
       double bound = StrictMath.pow(target, (double) decisions / DECISIONS);
-      UnitDecision.Result result =
+      // A small model would lose a third of its size with one channel too many.
+ModelDefinition model = run.definition().getModel(); boolean continues = model != null && model.getFrom() != null;
+UnitDecision.Result result =
           UnitDecision.decide(
               units,
               masks.active(round.mask()),
@@ -177,7 +178,7 @@ public final class UnitPruning implements MaskPolicy {
               costs,
               steps,
               MAX_DECREASE,
-              bound * fullCost);
+              bound * fullCost, continues ? target * fullCost : 0);
       return Decision.of(masks.mask(result.active()), result.reachesBound() ? "bound" : "exhausted")
           .with(
               Map.of(

@@ -54,7 +54,7 @@ class ContinuationTest {
 
   private TrainingRun next(String settings, String... classes) {
     RunDraft draft = Continuation.settings(draft(settings), run, false);
-    TrainingRun next = Continuation.network(draft, run, FROM, List.of(classes)).complete().build();
+    TrainingRun next = Continuation.network(draft, run, FROM, mask, List.of(classes)).complete().build();
     parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
     next.setModel(
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
@@ -129,7 +129,7 @@ class ContinuationTest {
   }
 
   private double targetCost() {
-    return run.definition().getPruning().getTargetCost() * UnitPruning.cost(run.architecture());
+    return run.definition().getPruning().getTargetCost() * UnitPruning.cost(run.architecture(), Mask.full(run.layout()));
   }
 
   /**
@@ -139,7 +139,7 @@ class ContinuationTest {
   void growsTheSameOnEveryMachineAndKeepsItsCost() {
     first("pruning.policy=units data.classes=[b,c]");
     mask = firstUnitsOnly();
-    double cost = targetCost();
+    double cost = UnitPruning.cost(run.architecture(), mask);
 
     TrainingRun next = next("", "a", "b");
 
