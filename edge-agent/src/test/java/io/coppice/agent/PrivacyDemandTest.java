@@ -43,7 +43,7 @@ class PrivacyDemandTest {
   @Test
   void anOpenRunIsNot() {
     assertThat(refusal(Definitions.run("r").build(), partners.known()))
-        .startsWith("Run r is open: everybody could read this agent's updates.");
+        .startsWith("Run r is open: everybody could read this agent's updates;");
   }
 
   @Test

@@ -69,7 +69,7 @@ class DataToPredictTest {
     ImageIO.write(picture, "png", directory.resolve("a.png").toFile());
     ImageIO.write(picture, "png", directory.resolve("b.png").toFile());
     assertThatThrownBy(() -> Datasets.open(directory, Split.TRAIN))
-        .hasMessageContaining("has all its 2 pictures in one folder.");
+        .hasMessageContaining("has all its 2 pictures in one folder;");
     Dataset data =
         Datasets.open(directory, Split.TEST).fitToPredict(DataSpec.numbered(2), new Shape(3, 4, 4));
     assertThat(data.imageSize()).isEqualTo(48);

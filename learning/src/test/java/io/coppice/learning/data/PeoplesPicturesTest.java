@@ -170,7 +170,7 @@ class PeoplesPicturesTest {
     write("1.png", directory.resolve("masks/1.png"));
     assertThatThrownBy(() -> Datasets.open(directory, Split.TRAIN))
         .isInstanceOf(DataFormatException.class)
-        .hasMessageStartingWith(directory + " has pictures and masks, so each pixel has a class.");
+        .hasMessageStartingWith(directory + " has pictures and masks, so each pixel has a class;");
   }
 
   private static void write(String name, Path path) throws IOException {

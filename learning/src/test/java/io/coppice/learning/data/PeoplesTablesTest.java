@@ -137,7 +137,7 @@ class PeoplesTablesTest {
           """
           price;label/23.400;a        ~ :2: price is 23.400. Is that 23.4 or 23400? Write 'decimal: "."' or 'decimal: ","' in
           price,label/"2.5,b/1.5,a    ~ :2: a quotation mark is not closed
-          <!DOCTYPE html><html/<p>    ~ is a web page, not a table.
+          <!DOCTYPE html><html/<p>    ~ is a web page, not a table;
           重さ,label/1,合格            ~ is not UTF-8; write its encoding in
           длина,label/1,годен         ~ is not UTF-8; write its encoding in
           """)
@@ -230,7 +230,7 @@ class PeoplesTablesTest {
           train.csv: ill,size/no,1.51/yes,2.73/no,9.81                                      ~ Which column holds the classes? These have few
           train.csv: size,kind,ill/1.5,a,no/2.5,b,yes; test.csv: kind,size/a,1/b,2          ~ 'ill' is the label, because test.csv lacks it.
           train.csv: size,class,ill/1.5,a,no/2.5,b,yes; test.csv: class,size/a,1/b,2        ~ 'ill' is the label, because test.csv lacks it.
-          one.csv: size/1.5/2.5; two.csv: size/3.5/4.5                                      ~ has only the column size.
+          one.csv: size/1.5/2.5; two.csv: size/3.5/4.5                                      ~ has only the column size;
           x_train.csv: size,age/1.5,1/2.5,2; y_train.csv: ill/yes/no                        ~ have no column in common; put all columns into one file.
           data.txt: size,label/1,a/2,b; README.txt: About/these data                        ~ size tells the class
           one.txt: size,label/1,a/2,b; two.json: size,label/1,a/2,b                         ~ has several files that may be tables: one.txt, two.json; name one of them.

@@ -130,7 +130,7 @@ class TablesTest {
     assertThat(data.features()).containsExactly("a");
     assertThat(data.className(1)).isEqualTo("dog");
     assertOptionsRefused("lable: a", ": There is no option lable; choose from label, ignore,");
-    assertOptionsRefused("label: b", "a.csv has no column b for the classes; it has a, label.");
+    assertOptionsRefused("label: b", "a.csv has no column b for the classes; it has a, label;");
     assertOptionsRefused("ignore: [b]", ": 'ignore' names a column b, which ");
     assertOptionsRefused("window: 0", ": window and stride must be at least 1.");
     assertOptionsRefused("window: x", ": window has a wrong value; write it like");

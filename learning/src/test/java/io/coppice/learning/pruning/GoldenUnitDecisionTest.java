@@ -1,5 +1,6 @@
 package io.coppice.learning.pruning;
 
+import org.junit.jupiter.params.provider.CsvSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -25,6 +26,22 @@ class GoldenUnitDecisionTest {
   private final Map<String, JsonNode> layers = new HashMap<>();
 
   @ParameterizedTest
+@CsvSource({"0, 104", "204, 203"})
+void savingsBeyondWhatIsEnoughDoNotCount(double enough, double left) {
+int[] dear = builder.weights("dear", builder.input(100), 2, 1, false, true);
+int[] cheap = builder.weights("cheap", dear, 2, 1, false, true);
+builder.fix(builder.weights("last", cheap, 1, 1, false, true));
+Units units = builder.build();
+BitSet all = new BitSet(); all.set(0, units.count());
+double[] importance = new double[units.count()];
+Arrays.setAll(importance, unit -> unit < cheap[0] ? 5 : 1);
+
+var result = UnitDecision.decide(units, all, importance, new double[] {1, 1, 1}, new int[] {1, 1, 1, 1}, 0.5, 204, enough);
+
+assertThat(result.cost()).isEqualTo(left);
+}
+
+@ParameterizedTest
   @ValueSource(
       strings = {"u1_chain", "u2_residual", "u3_depthwise_ties", "u4_second_decision", "u5_fixed"})
   void theSameUnitsStay(String name) throws Exception {
