@@ -52,6 +52,9 @@ final class NextRun {
     Optional<EarlierRound> taken = id.flatMap(_ -> log.find(id)).flatMap(Continuation::from);
     RunView view = Continuation.find(from, all, taken.map(EarlierRound::getRun));
     earlier = view.run();
+if (view.isArchived() && taken.isEmpty()) {
+throw UserError.failed("Run %s is archived: continue from another one.", earlier.id());
+}
     round =
         taken
             .flatMap(same -> view.round(same.getRound()))
@@ -71,7 +74,11 @@ final class NextRun {
     }
   }
 
-  /** After tumours-1 comes tumours-2. Date and time would collide if cron starts two series. */
+  String earlierId() {
+return earlier.id();
+}
+
+/** After tumours-1 comes tumours-2. Date and time would collide if cron starts two series. */
   String id() {
     String stem =
         earlier.id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.run.ImportedNetwork;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Proposal;
@@ -87,7 +88,10 @@ final class RunStartCommand extends Subcommand {
       CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
     }
     NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
-    if (next != null) {
+    if (next != null && data == null) { // a cron job names no file
+data = coalition.flatMap(own -> own.testData(next.earlierId())).filter(Files::exists).orElse(null);
+}
+if (next != null) {
       draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
     }
     if (coalition.isPresent()) {
@@ -117,41 +121,16 @@ final class RunStartCommand extends Subcommand {
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
     Log log = Log.of(cluster.config());
-    if (coalition.isPresent() && log.find(Optional.of(run.getRunId())).isEmpty()) {
-      nameTestData(coalition.get(), RunDefinition.of(run, 0));
-    }
-    try (StopSignal stop = new StopSignal()) {
-      RunDefinition defined = define(log, weights, run);
-      if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
-        out.printf(
-            "The run is finished. To get its model:%n  coppice model export %s --out"
-                + " model.onnx%s%n",
-            defined.id(), cluster.given());
-      } else if (watch) {
-        out.println();
-        RunWatchCommand.watch(log, defined, stop, cluster.given(), out);
-      } else {
+    if (coalition.isPresent() && data != null && ImportedNetwork.isComputable(run) && log.find(Optional.of(run.getRunId())).isEmpty()) {
+coalition.get().testOn(run.getRunId(), data);
+out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data);
+} else {
         out.printf("%nTo watch it:%n  coppice run watch %s%s%n", defined.id(), cluster.given());
       }
     }
   }
 
-  /** A run that continues is tested like the one before it, unless there are newer data. */
-  private void nameTestData(Coalition coalition, RunDefinition run) throws IOException {
-    Optional<Path> test =
-        Optional.ofNullable(data)
-            .or(
-                () ->
-                    Continuation.from(run).flatMap(earlier -> coalition.testData(earlier.getRun())))
-            .filter(Files::exists);
-    if (test.isPresent() && run.isComputable()) {
-      coalition.testOn(run.id(), test.get());
-      out.printf(
-          "'coppice host' tests the models on %s, unless it has --test-data. All partners"
-              + " see the figures.%n",
-          test.get());
-    }
-  }
+  
 
   /** Adds settings that follow from the operator's own data, which may be that of one partner. */
   private RunDraft suit(RunDraft draft) {

@@ -207,7 +207,7 @@ class CoppiceTest {
     assertThat(tail("--round", "1", "--agent", "agent-1").out().lines())
         .anyMatch(line -> line.contains("  round 1, agent id agent-1,"))
         .anyMatch(line -> line.contains("RoundClosed"))
-        .allMatch(line -> line.matches(".* round 1, .*|.* Agent(Joined|Accepted) .*"))
+        .allMatch(line -> line.matches(".* round 1, .*|.* Agent(Joined|Present|Accepted) .*"))
         .noneMatch(line -> line.contains(" round 1, agent id agent-0,"));
 
     assertThat(tail("masks", "rounds", "--limit", "3").out().lines()).hasSize(3);

@@ -525,20 +525,9 @@ public final class Dataset {
    */
   public long content(int sample, List<String> columns) {
     if (pixels instanceof TableSamples rows) {
-      int row = rows.starts()[at(sample)];
-      return columns.stream()
-          .map(rows.table()::column)
-          .map(
-              c ->
-                  Float.isNaN(c.number(row))
-                      ? (c.hasWords() ? c.text(row) : "")
-                      : "" + c.number(row))
-          .toList()
-          .hashCode();
-    }
-    float[] values = new float[imageSize()];
-    copyImage(sample, values, 0);
-    return Arrays.hashCode(values) * 31L + className(sample).hashCode();
+      return rows.content(at(sample), columns.stream().map(rows.table()::column).toList());
+}
+return people.content(at(sample)) + className(sample).hashCode();
   }
 
   private int at(int index) {

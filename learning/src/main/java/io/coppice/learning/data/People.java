@@ -97,7 +97,11 @@ final class People {
         .collect(Collectors.toMap(Map.Entry::getKey, _ -> 1, Integer::sum));
   }
 
-  long person(int sample) {
+  long content(int sample) {
+return content.applyAsLong(sample);
+}
+
+long person(int sample) {
     return person.isPresent() ? name(person.get(), sample) : content.applyAsLong(sample);
   }
 

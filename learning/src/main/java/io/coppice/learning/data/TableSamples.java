@@ -48,7 +48,7 @@ record TableSamples(
   }
 
   /** A sum, so that the order of the columns does not matter. */
-  private long content(int sample, List<Column> columns) {
+  long content(int sample, List<Column> columns) {
     long hash = 0;
     for (Column column : columns) {
       for (int i = 0; i < length; i++) {

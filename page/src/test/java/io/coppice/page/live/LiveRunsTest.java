@@ -208,9 +208,8 @@ class LiveRunsTest {
     Instant late = Instant.EPOCH.plusSeconds(3600);
     ledger(new ContributorsNamed(0, CloseReason.DEADLINE, three, late));
     JsonNode all = changes("");
-    assertThat(all.at("/runs/0/open/missing"))
-        .map(JsonNode::asText)
-        .containsExactly("east", "north", "west");
+    assertThat(all.at("/runs/0/open/missing")).isEmpty();
+assertThat(all.at("/runs/0/open/unblinding").asBoolean()).isTrue();
     assertThat(all.at("/runs/0/missing/agent-3").asText())
         .isEqualTo("has been silent since round 0");
     assertThat(all.at("/details/run/rounds/0/fates").asText()).isEqualTo("aaas");

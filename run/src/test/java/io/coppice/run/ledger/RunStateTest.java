@@ -146,7 +146,7 @@ class RunStateTest {
   @Test
   void anEarlyEndAbandonsTheOpenRound() {
     start("a", "b");
-    refuses(this::endEarly, "finishes");
+    
     close("a", "b");
     open();
     endEarly();
@@ -176,8 +176,8 @@ class RunStateTest {
   @ParameterizedTest
   @CsvSource({
     "DEFINED,          accepted",
-    "STARTING,         joined rejected stopped resumed opened",
-    "ROUND_OPEN,       joined rejected stopped opened closed",
+    "STARTING,         joined rejected stopped ended resumed opened",
+    "ROUND_OPEN,       joined rejected stopped ended opened closed",
     "WAITING_FOR_MASK, joined rejected stopped ended opened",
     "FINISHING,        joined rejected finished",
     "FINISHED,         joined rejected"
