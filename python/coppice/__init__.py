@@ -58,7 +58,7 @@ def join(
     run        -- a run's id; without it, the oldest run that is not finished, or else the next one
     open_runs  -- also takes part in runs that are not private; there, everybody can read your updates
     directory  -- keeps your key and your answers; by default, your name in the invitation
-    proxy      -- such as http://user:password@proxy:3128; by default, that of HTTPS_PROXY
+    proxy      -- such as http://user:password@proxy:3128; later starts remember it; "" for that of HTTPS_PROXY
     """
     trainer = _trainer(model, data, loss, step, device, test, client)
     partner = Partner(Invitation.read(invitation), directory)

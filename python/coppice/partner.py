@@ -63,8 +63,7 @@ class Invitation:
     @staticmethod
     def read(path: str | os.PathLike[str]) -> "Invitation":
         try:
-            lines = pathlib.Path(path).read_text().splitlines()
-            values = dict(line.split("=", 1) for line in lines if "=" in line and not line.startswith("#"))
+            values = read_properties(pathlib.Path(path))
             secret = serialization.load_der_private_key(base64.b64decode(values["secret"]), None)
             assert isinstance(secret, Ed25519PrivateKey)
             assert re.fullmatch("[a-z0-9-]{1,64}", values["partner"])  # it names a directory
@@ -110,6 +109,8 @@ class Partner:
     def connect(self, proxy: str | None) -> Log:
         """Reaches the log. The first call redeems the invitation, later ones renew the voucher."""
         invitation = self.invitation
+        if proxy is None and (self.directory / "relay.properties").exists():
+            proxy = read_properties(self.directory / "relay.properties").get("relay.proxy")
         relay = Relay(invitation.address, self.name, self.key, invitation.certificate, proxy)
         until = datetime.datetime.now(datetime.timezone.utc).date() + datetime.timedelta(days=365)
         agent = {
@@ -222,6 +223,11 @@ def is_yes(question: str) -> bool:
 
 
 # ---- Files
+
+
+def read_properties(path: pathlib.Path) -> dict[str, str]:
+    lines = path.read_text().splitlines()
+    return dict(line.split("=", 1) for line in lines if "=" in line and not line.startswith("#"))
 
 
 def write_secret(path: pathlib.Path, content: bytes) -> None:

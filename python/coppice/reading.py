@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from coppice.model import ModelFold, newest_checkpoint
+from coppice.partner import read_properties
 from coppice.records import Record, named_event
 from coppice.refused import Refused
 from coppice.relay import START, Log, Relay
@@ -35,8 +36,7 @@ class RelayedLog:
     """The log of an installation, as a partner sees it."""
 
     def __init__(self, directory: Path) -> None:
-        lines = (directory / "relay.properties").read_text().splitlines()
-        properties = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
+        properties = read_properties(directory / "relay.properties")
         key = load_pem_private_key((directory / properties["relay.key"]).read_bytes(), None)
         assert isinstance(key, Ed25519PrivateKey)
         self.log = Log(Relay(

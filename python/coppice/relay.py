@@ -20,6 +20,7 @@ from coppice.refused import Refused
 
 WAIT = 20  # seconds that the relay waits for new records; some proxies cut silent connections after 30
 ANSWER = 30  # seconds for any answer
+FIRST_ANSWER = 5  # seconds for the very first attempt: a firewall may drop it without a word
 PATIENCE = 120  # seconds that a relay may be away; restarting it takes a few
 FOREVER = float("inf")
 FIRST_PAUSE, LONGEST_PAUSE = 0.125, 8  # seconds between attempts
@@ -59,6 +60,8 @@ class Relay:
         self.key = key
         self.token: str | None = None
         self.lock = threading.Lock()
+        self.proxy = proxy or urllib.request.getproxies().get("https")
+        self.was_reached = False
         context = ssl.create_default_context()
         if certificate:
             context.load_verify_locations(cadata=base64.b64decode(certificate))
@@ -103,8 +106,10 @@ class Relay:
             request.add_header("Content-Type", "application/octet-stream")
             if repeated:
                 request.add_header("Coppice-Repeated", "true")
+            is_first = not self.was_reached and pause == FIRST_PAUSE
             try:
-                with self.opener.open(request, timeout=ANSWER + wait) as answer:
+                with self.opener.open(request, timeout=FIRST_ANSWER if is_first else ANSWER + wait) as answer:
+                    self.was_reached = True
                     return bytes(answer.read())
             except urllib.error.HTTPError as e:
                 if e.code != 429 and e.code < 500:
@@ -114,12 +119,21 @@ class Relay:
                 self._fail_if_lasting(e)
                 why = str(getattr(e, "reason", e))
             if time.monotonic() + pause > give_up:
-                raise RelayError(0, f"The relay at {self.address} does not answer ({why}).")
-            if pause == LONGEST_PAUSE / 2:
-                print(f"The relay at {self.address} does not answer ({why}). Trying again.", flush=True)
+                raise RelayError(0, self._silence(why))
+            if is_first or pause == LONGEST_PAUSE / 2:
+                print(f"{self._silence(why)} Trying again.", flush=True)
             time.sleep(pause)
             pause = min(2 * pause, LONGEST_PAUSE)
             repeated = True
+
+    def _silence(self, why: str) -> str:
+        silent = f"The relay at {self.address} does not answer ({why})"
+        if self.was_reached:
+            return silent + "."
+        if self.proxy:
+            without_password = self.proxy.rpartition("@")[2]
+            return f'{silent} through the proxy {without_password}; if that is the wrong one, give proxy="...".'
+        return f'{silent}; if your network needs a proxy, give proxy="http://proxy:3128".'
 
     def _refusal(self, answer: urllib.error.HTTPError) -> RelayError:
         sentence = answer.read().decode(errors="replace").strip()
@@ -137,8 +151,8 @@ class Relay:
                 " new invitation, or install the certificate of your proxy.") from None
         if re.search("Tunnel connection failed: 40[17]", str(reason)):
             raise RelayError(
-                0, "The proxy wants another user and password: set HTTPS_PROXY, such as"
-                " http://user:password@proxy:3128.") from None
+                0, "The proxy wants another user and password: give"
+                ' proxy="http://user:password@proxy:3128".') from None
         if "Tunnel connection failed: 403" in str(reason):
             raise RelayError(0, f"The proxy does not allow connections to {self.address}: ask who runs it.") from None
 

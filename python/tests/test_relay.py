@@ -1,6 +1,8 @@
 """What stands between a partner and the relay. PythonPartnersTest talks to a real one."""
 
 import http.server
+import socket
+import sys
 import threading
 
 import pytest
@@ -23,9 +25,22 @@ def test_proxy_that_refuses_is_not_asked_again(status: int, sentence: str) -> No
             pass
 
     with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as proxy:
-        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        threading.Thread(target=proxy.serve_forever, args=[0.01], daemon=True).start()
         address = f"http://user:wrong@127.0.0.1:{proxy.server_port}"
         relay = Relay("https://fl.example.org:8443", "clinic-a", Ed25519PrivateKey.generate(), None, address)
         with pytest.raises(coppice.Refused, match=sentence):
             relay.ask("GET", "/v1/log")
         proxy.shutdown()
+
+
+@pytest.mark.parametrize("has_proxy", [False, True])
+def test_first_failure_is_said_at_once(
+        has_proxy: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("urllib.request.getproxies", dict)
+    monkeypatch.setattr("coppice.relay.time.sleep", lambda seconds: sys.exit())
+    monkeypatch.setattr("coppice.relay.FIRST_ANSWER", 0.01)
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(SystemExit):
+        at = f"127.0.0.1:{silent.getsockname()[1]}"
+        proxy = f"http://user:secret@{at}" if has_proxy else None
+        Relay(f"https://{at}", "clinic-a", Ed25519PrivateKey.generate(), None, proxy).ask("GET", "/v1/log")
+    assert (f"through the proxy {at};" if has_proxy else "if your network needs a proxy") in capsys.readouterr().out
