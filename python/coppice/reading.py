@@ -16,7 +16,7 @@ from coppice.partner import read_properties
 from coppice.records import Record, named_event
 from coppice.refused import Refused
 from coppice.relay import START, Log, Relay
-from coppice.run import read_run
+from coppice.run import no_model, read_run
 from coppice.trainer import figures
 
 if TYPE_CHECKING:
@@ -125,12 +125,15 @@ class OpenedRun:
         fault = network.arrange(self.definition["model"]["tensors"])
         if fault:
             raise Refused(f"This is not the network of run {self.id}: {fault}.")
+        rounds = next((finished["rounds"] for finished in self.events("rounds", "RunFinished")), None)
         masks = {mask["version"]: mask for mask in self.evidence.records(self.id, "masks")}
         closed = {event["round"]: event for event in self.events("rounds", "RoundClosed")}
         last = self.definition["rounds"] - 1 if after is None else after
         shards = newest_checkpoint((
             shard for topic in ("models", "checkpoints") for shard in self.evidence.records(self.id, topic)
             if 0 <= shard["round"] <= last + 1), masks)
+        if rounds == 0 or (rounds and not shards):
+            raise no_model(self.id, rounds)
         if not shards:
             raise Refused(f"Run {self.id} has no model yet.")
         fold = ModelFold(self.definition, shards, masks, closed)
@@ -139,6 +142,8 @@ class OpenedRun:
         while fold.round <= last and fold.advance():
             pass
         fold.apply_due_mask()
+        if rounds and fold.round < min(rounds, last + 1):
+            raise no_model(self.id, rounds)
         if after is not None and fold.round <= after:
             raise Refused(f"Run {self.id} has no model after round {after} yet; the newest is after {fold.round - 1}.")
         network.load(fold.snapshot().active())

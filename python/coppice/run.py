@@ -6,7 +6,8 @@ from typing import Protocol
 
 from coppice.model import ModelFold, newest_checkpoint
 from coppice.records import Record
-from coppice.relay import END, START, Entry, Log
+from coppice.refused import Refused
+from coppice.relay import END, START, WAIT, Entry, Log
 
 SLACK_MILLIS = 60_000  # the brokers' clocks may differ
 
@@ -68,6 +69,13 @@ def is_finished(log: Log, run: Run) -> bool:
     return any(entry.key == run.id and log.decode(entry)["event"][0] == "RunFinished" for entry in entries)
 
 
+def no_model(run: str, rounds: int) -> Refused:
+    """Why the log has no model of a run that was finished after so many rounds."""
+    if not rounds:
+        return Refused(f"Run {run} was finished before a round closed, so it has no model.")
+    return Refused(f"Run {run} is archived, so the log no longer has its model: ask the operator for its bundle.")
+
+
 class Listener(Protocol):
     """Gets what happens in a run, in the order of the ledger."""
 
@@ -89,6 +97,8 @@ class Follower:
         self.checkpoints: list[Record] = []
         self.positions: dict[str, int] = {}
         self.ends: dict[str, int] = {}
+        self.finished: Record | None = None
+        self.final_ends: dict[str, int] = {}  # all records of a finished run are before these
         self.bytes_read = 0  # of models and masks
         self.follow([run.place("rounds"), run.place("masks"), *log.places("checkpoints")])
 
@@ -103,9 +113,9 @@ class Follower:
     def is_at_end(self) -> bool:
         return all(self.positions[place] >= end for place, end in self.ends.items())
 
-    def poll(self) -> None:
+    def poll(self, wait: float = WAIT) -> None:
         """Reads and folds new records. Waits if there are none."""
-        entries, self.positions = self.log.fetch(self.positions, 20 if self.is_at_end() else 1)
+        entries, self.positions = self.log.fetch(self.positions, wait if self.is_at_end() else 1)
         for entry in entries:
             if entry.key.split("/")[0] == self.run.id:
                 self.take(entry)
@@ -113,6 +123,18 @@ class Follower:
             self.begin()
         while self.fold and self.fold.advance():
             self.listener.folded(self.fold.round - 1)
+        if self.finished:
+            self.expect_model(self.finished["rounds"])
+
+    def expect_model(self, rounds: int) -> None:
+        """Refuses to wait for a last model that will never come."""
+        if not rounds:
+            raise no_model(self.run.id, rounds)
+        if not self.fold or self.fold.round < rounds:
+            if self.final_ends.keys() != self.positions.keys():
+                self.final_ends = self.log.offsets(list(self.positions), END)
+            if all(self.positions[place] >= end for place, end in self.final_ends.items()):
+                raise no_model(self.run.id, rounds)
 
     def take(self, entry: Entry) -> None:
         record, schema = self.log.decode(entry), self.log.schema_of(entry.value)
@@ -122,6 +144,8 @@ class Follower:
             if self.is_genuine(entry, event.get("digest", digest), digest):
                 if kind == "RoundClosed":
                     self.closed[event["round"]] = event
+                elif kind == "RunFinished":
+                    self.finished = event
                 self.listener.happened(kind, event, digest)
             return
         self.bytes_read += len(entry.value)

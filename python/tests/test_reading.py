@@ -68,3 +68,18 @@ def test_weights_after_any_round() -> None:
     assert [float(run.load(model, after)["weight"]) for after in (-1, 0, 1, 2, None)] == [5, 6, 7, 8, 8]
     with pytest.raises(coppice.Refused, match="has no model after round 3 yet; the newest is after 2"):
         run.load(model, 3)
+
+
+@pytest.mark.parametrize(("rounds", "lost", "sentence"), [
+    (0, [], "finished before a round closed"),
+    (3, ["aggregates"], "is archived"),  # an older checkpoint must not pass for the last model
+    (3, ["aggregates", "models", "checkpoints"], "is archived")])
+def test_finished_run_may_have_no_model(rounds: int, lost: list[str], sentence: str) -> None:
+    class Finished(Written):
+        def records(self, run: str, topic: str) -> Iterator[Record]:
+            yield from [] if topic in lost else super().records(run, topic)
+            if topic == "rounds":
+                yield {"event": ("RunFinished", {"rounds": rounds})}
+
+    with pytest.raises(coppice.Refused, match=sentence):
+        OpenedRun(Finished(), Written.definition).load(torch.nn.Linear(1, 1, bias=False))
