@@ -1,21 +1,20 @@
 """Federated learning with your own PyTorch network, through the invitation that you have from an operator."""
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from coppice.agent import Agent
 from coppice.evaluation import Evaluator, check
-from coppice.flower import FlowerTrainer, NumPyClient
+from coppice.flower import WRAP, Config, FlowerTrainer, NumPyClient
+from coppice.flower_app import AppTrainer, ClientApp, as_numpy, is_app
 from coppice.partner import Invitation, Partner
 from coppice.reading import open_run
 from coppice.records import Arrays
 from coppice.refused import Refused
-from coppice.relay import Log
-from coppice.rules import faults
-from coppice.run import Run, await_runs, is_finished
+from coppice.rules import too_few
+from coppice.taking_part import TakingPart
 from coppice.trainer import Trainer
 
 if TYPE_CHECKING:
@@ -36,16 +35,18 @@ def join(
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
         device: "str | torch.device | None" = None,
         test: "Dataset[Any] | None" = None,
-        client: "NumPyClient | None" = None,
+        client: "NumPyClient | ClientApp | None" = None,
+        run_config: Config | None = None,
+        node_config: Config | None = None,
         run: str | None = None,
         open_runs: bool = False,
         directory: str | os.PathLike[str] | None = None,
         proxy: str | None = None,
 ) -> Arrays | None:
-    """Trains a network together with others, on your own data. Returns when the run is finished.
+    """Trains a network together with others, on your own data. Takes part in all runs that fit the network.
 
-    Then the model has the trained weights. For a client, they are returned. If your script is stopped, start it again:
-    it resumes the run.
+    Returns when a run is finished, and no other one needs you. Then the model has the weights of the run that finished
+    first. For a client, they are returned. If your script is stopped, start it again: it resumes all runs.
 
     invitation -- the file that you have from the operator
     model      -- any network; frozen parameters stay as they are, and do not travel
@@ -54,20 +55,22 @@ def join(
     step       -- instead of loss, for other data than pairs: step(model, batch) gives the loss of a batch
     device     -- where to train, such as "cuda"; by default, where the model is
     test       -- samples to test the model on, if the run asks its agents to
-    client     -- instead of all these: what you have written for Flower's NumPyClient
-    run        -- a run's id; without it, the oldest run that is not finished, or else the next one
+    client     -- instead of all these: your ClientApp or NumPyClient of Flower
+    run_config -- for a ClientApp: values that differ from those in its pyproject.toml
+    node_config -- for a ClientApp, such as {"partition-id": 0, "num-partitions": 3}
+    run        -- the id of the run whose weights you want
     open_runs  -- also takes part in runs that are not private; there, everybody can read your updates
     directory  -- keeps your key and your answers; by default, your name in the invitation
     proxy      -- such as http://user:password@proxy:3128; later starts remember it; "" for that of HTTPS_PROXY
     """
-    trainer = _trainer(model, data, loss, step, device, test, client)
-    partner = Partner(Invitation.read(invitation), directory)
+    trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config)
+    invited = Invitation.read(invitation)
+    if fault := trainer.rehearse() or (None if open_runs else too_few(trainer.private_samples())):
+        raise Refused(f"You cannot take part: {fault}.")
+    partner = Partner(invited, directory)
     try:
-        log = partner.connect(proxy)
-        known = partner.meet(log)
-        partner.consent(known)
-        chosen = _choose(log, run, partner, known, trainer, open_runs)
-        return trainer.finish(Agent(log, chosen, partner, known, trainer).take_part().active())
+        trainer.use_lots(partner.directory / "samples-python", partner.key.private_bytes_raw())
+        return TakingPart(partner.connect(proxy), partner, trainer, run, open_runs).until_done()
     except KeyboardInterrupt:
         raise Refused("Stopped. Start the same script again to continue.") from None
     finally:
@@ -82,7 +85,9 @@ def evaluate(
         loss: "Callable[[Any, Any], torch.Tensor] | None" = None,
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
         device: "str | torch.device | None" = None,
-        client: "NumPyClient | None" = None,
+        client: "NumPyClient | ClientApp | None" = None,
+        run_config: Config | None = None,
+        node_config: Config | None = None,
         run: str | None = None,
 ) -> Arrays | None:
     """For the operator: tests the models of a run on your own data, until the run is finished.
@@ -97,7 +102,7 @@ def evaluate(
 
     The others are those of coppice.join.
     """
-    trainer = _trainer(model, data, loss, step, device, data, client)
+    trainer = _trainer(model, data, loss, step, device, data, client, run_config, node_config)
     opened = open_run(directory, run)
     check(opened, trainer)
     try:
@@ -110,8 +115,14 @@ def _trainer(
         model: "torch.nn.Module | None", data: "Dataset[Any] | None",
         loss: "Callable[[Any, Any], torch.Tensor] | None",
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None", device: "str | torch.device | None",
-        test: "Dataset[Any] | None", client: "NumPyClient | None",
+        test: "Dataset[Any] | None", client: Any, run_config: Config | None, node_config: Config | None,
 ) -> Trainer:
+    if model is not None and not hasattr(model, "state_dict"):
+        raise Refused(f"model= takes a torch.nn.Module, not a {type(model).__name__}: {WRAP}.")
+    if is_app(client):
+        return AppTrainer(client, model, run_config or {}, node_config or {})
+    if run_config or node_config:
+        raise Refused("Only a ClientApp of Flower reads run_config and node_config: leave them out.")
     if client is not None:
         return FlowerTrainer(client)
     if model is None or data is None or not (loss or step):
@@ -121,35 +132,20 @@ def _trainer(
     return TorchTrainer(model, data, loss, device, test, step)
 
 
-def _choose(
-        log: Log, wanted: str | None, partner: Partner, known: dict[str, bytes], trainer: Trainer, open_runs: bool,
-) -> Run:
-    """Waits for a run to take part in. Says why it takes no part in others."""
-    print(f"Waiting for {f'run {wanted}' if wanted else 'a run'}.", flush=True)
-    for run in await_runs(log):
-        if run.id != wanted and (wanted or is_finished(log, run)):
-            continue
-        fault, reason = next(faults(run, partner.name, known, trainer, open_runs), (None, "NETWORK"))
-        fault = fault or trainer.arrange(run.definition["model"]["tensors"])
-        if not fault:
-            if not run.is_private:
-                print(f"Run {run.id} is open: everybody can read your updates.", flush=True)
-            return run
-        partner.explain(log, run, reason)
-        refusal = f"You cannot take part in run {run.id}: {fault}."
-        if wanted:
-            raise Refused(refusal)
-        print(refusal, flush=True)
-    raise AssertionError("runs never end")
-
-
-def save(model: "torch.nn.Module | Arrays", file: str | os.PathLike[str]) -> None:
+def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.PathLike[str]) -> None:
     """Writes the weights of a network, such as net.npz. The operator defines a run with them.
 
-    A client of Flower has them in get_parameters({}).
+    A client of Flower has them in get_parameters({}). For a ClientApp, give its state_dict or ArrayRecord.
     """
     if isinstance(model, list):
         np.savez(file, *(np.asarray(array, np.float32) for array in model))
+    elif isinstance(model, Mapping):
+        named: dict[str, Any] = {
+            f"arr_{name}" if name.isdigit() else name: as_numpy(value).astype(np.float32)
+            for name, value in model.items()}
+        np.savez(file, **named)
+    elif not hasattr(model, "state_dict"):
+        raise Refused(f"A {type(model).__name__} is not a torch.nn.Module: give its weights as a list of arrays.")
     else:
         from coppice.training import Network
 

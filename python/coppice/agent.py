@@ -3,36 +3,40 @@
 import queue
 import threading
 import time
+from collections.abc import Callable
+from functools import partial
 
 from coppice.evaluation import evaluate
-from coppice.keeper import Keeper, keys_digest, partner_keys
+from coppice.keeper import Keeper, keys_digest
 from coppice.model import Snapshot
 from coppice.partner import Partner, is_signed, public_bytes
 from coppice.records import Record
 from coppice.refused import Refused
-from coppice.relay import Log
+from coppice.relay import WAIT, Log
 from coppice.run import SLACK_MILLIS, Follower, Run
 from coppice.trainer import Trainer
 from coppice.update import submissions
 from coppice.work import Asked, LocalWork
 
+Tasks = queue.Queue[Callable[[], None]]
+
 
 class Agent:
-    """Two threads share the work. One reads the log and unblinds sums, also while the other one trains."""
+    """Its own thread reads the log and unblinds sums. What needs the device becomes a task for the script's thread."""
 
     def __init__(
-            self, log: Log, run: Run, partner: Partner, known: dict[str, bytes], trainer: Trainer,
+            self, log: Log, run: Run, partner: Partner, keeper: Keeper | None, trainer: Trainer | None, tasks: Tasks,
     ) -> None:
+        """Without a trainer, only the keeper takes part."""
         self.log = log
         self.run = run
         self.partner = partner
-        self.trainer = trainer
-        self.work = LocalWork(log, run, partner, trainer)
-        self.keeper = Keeper(log, run, partner, known) if run.is_private else None
+        self.work = LocalWork(log, run, partner, trainer) if trainer else None
+        self.keeper = keeper
         self.keepers: dict[str, Record] = {}
         self.follower = Follower(log, run, self)
-        self.tasks: queue.Queue[Asked | Snapshot | None | BaseException] = queue.Queue()
-        self.stopped = threading.Event()
+        self.tasks = tasks
+        self.failure: BaseException | None = None  # of the script's network or data
         self.opened: Record | None = None
         self.named: tuple[Record, bytes] | None = None  # waits for this partner's keeper
         self.last_closed = b""
@@ -42,66 +46,56 @@ class Agent:
         self.is_unevaluated = False  # the newest round, which an early end can make the last one
         self.seal = b""
 
-    def take_part(self) -> Snapshot:
-        """Returns the model when the run is finished."""
-        threading.Thread(target=self._follow, name=f"coppice-{self.run.id}", daemon=True).start()
-        try:
-            while True:
-                task = self._next_task()
-                if isinstance(task, BaseException):
-                    raise task
-                if task is None:
-                    break
-                if isinstance(task, Asked):
-                    self.work.answer(task)
-                else:
-                    evaluate(self.log, self.run, task, self.partner.agent, self.trainer)
-        finally:
-            self.stopped.set()
-        assert self.follower.fold
-        return self.follower.fold.snapshot()
+    def start(self, ended: "Callable[[Agent, BaseException | None], None]") -> None:
+        """The last task tells that the run is over for this partner, and what went wrong."""
+        threading.Thread(target=self._follow, args=[ended], name=f"coppice-{self.run.id}", daemon=True).start()
 
-    def _next_task(self) -> "Asked | Snapshot | None | BaseException":
-        while True:
-            try:
-                return self.tasks.get(timeout=1)  # otherwise Ctrl-C would have to wait on some systems
-            except queue.Empty:
-                pass
+    def _compute(self, task: Asked | Snapshot) -> None:
+        """If this fails, the keeper stays: the others may be enough to continue."""
+        if not self.work:
+            return
+        try:
+            if isinstance(task, Snapshot):
+                evaluate(self.log, self.run, task, self.partner.agent, self.work.trainer)
+            elif not self.seal:
+                self.work.answer(task)
+        except (Refused, Exception) as e:
+            self.work, self.failure = None, e
+            print(f"You no longer train in run {self.run.id}. {e}", flush=True)
+            reason = e.reason if isinstance(e, Refused) else "DATA"
+            self.partner.report(self.log, self.run, [self.partner.agent], reason)
 
     # ---- Follows the log
 
-    def _follow(self) -> None:
+    def _follow(self, ended: "Callable[[Agent, BaseException | None], None]") -> None:
         try:
-            while not self.stopped.is_set():
-                self.follower.poll()
-                if not self.stopped.is_set() and self.follower.has_read_history():
+            while not (self.follower.has_read_history() and self._is_over()):
+                self.follower.poll(1 if self.keeper and self.keeper.question else WAIT)
+                if self.follower.has_read_history():
                     self._act()
-        except BaseException as e:  # the other thread raises it
-            self.tasks.put(e)
+            if self.is_unevaluated and self.follower.fold:
+                self.tasks.put(partial(self._compute, self.follower.fold.snapshot()))
+            self.tasks.put(partial(ended, self, None))
+        except BaseException as e:
+            self.tasks.put(partial(ended, self, e))
 
     def _act(self) -> None:
         fold = self.follower.fold
         assert fold
-        if self._is_over():
-            if self.keeper:
-                self.keeper.forget()
-            if self.is_unevaluated:
-                self.tasks.put(fold.snapshot())
-            self.tasks.put(None)
-            self.stopped.set()
-            return
-        if self.seal:
+        if self.seal or self.log.relay.is_closed:
             return
         if not self.has_joined:
             self._join()
         if self.keeper and self.named and self.opened and fold.round == self.named[0]["round"]:
-            self.keeper.answer(*self.named, self.opened, fold.snapshot())
+            if not self.keeper.answer(*self.named, self.opened, fold.snapshot()):
+                return
+            self.asked = max(self.asked, fold.round)  # it takes no more updates
             self.named = None
         if self._is_asked():
             assert self.opened
             self.asked = self.opened["round"]
-            self.tasks.put(Asked(
-                self.opened, fold.snapshot(), self._basis(), dict(self.keepers), self.follower.bytes_read))
+            self.tasks.put(partial(self._compute, Asked(
+                self.opened, fold.snapshot(), self._basis(), dict(self.keepers), self.follower.bytes_read)))
 
     def _is_over(self) -> bool:
         """Whether the model has the last round, and the mask that was decided after it, if any."""
@@ -122,20 +116,29 @@ class Agent:
             own = {self.partner.agent: public_bytes(self.partner.key)}
             found = submissions(self.log, self.run, self.opened["openedAt"] - SLACK_MILLIS, own)
             self.asked = max([self.asked, *(update["round"] for update in found.values())])
-        joining = [{
-            "agentId": self.partner.agent,
-            "sampleCount": 1 if self.run.is_private else self.trainer.samples or 1,
-            "maxWeight": self.work.weight,
-            "publicKey": public_bytes(self.partner.key),
-        }]
-        if self.keeper and self.partner.name not in self.keepers:
-            joining.append(self.keeper.joined())
-        self.log.write([
-            (self.run.place("agents"), f"{self.run.id}/{record['agentId']}",
-             {"runId": self.run.id, "joinedAt": int(time.time() * 1000), **record})
-            for record in joining])
+        joining, present = [], []
+        if work := self.work:
+            present.append(self.partner.agent)
+            joining.append({
+                "agentId": self.partner.agent,
+                "sampleCount": 1 if self.run.is_private else work.trainer.samples or 1,
+                "maxWeight": work.weight,
+                "publicKey": public_bytes(self.partner.key),
+            })
+        if self.keeper and not self.keeper.absence:
+            present.append(self.partner.name)
+            if self.partner.name not in self.keepers:
+                joining.append(self.keeper.joined())
+        if joining:
+            self.log.write([
+                (self.run.place("agents"), f"{self.run.id}/{record['agentId']}",
+                 {"runId": self.run.id, "joinedAt": int(time.time() * 1000), **record})
+                for record in joining])
+        self.partner.report(self.log, self.run, present)
         self.has_joined = True
-        print(f"{self.partner.name} takes part in run {self.run.id}.", flush=True)
+        if present:
+            role = "" if work else ", but only as a keeper"
+            print(f"{self.partner.name} takes part in run {self.run.id}{role}.", flush=True)
 
     def _basis(self) -> Record:
         """What an update was trained from."""
@@ -155,7 +158,7 @@ class Agent:
         if kind == "AgentAccepted" and own and event["publicKey"] != public_bytes(self.partner.key):
             raise Refused(
                 f"Run {self.run.id} knows agent {self.partner.agent} by another key, so it can only continue with that"
-                " one.")
+                " one.", "KEYS")
         if kind == "KeeperAccepted":
             self._accept_keeper(event["keeper"], event["keys"])
         elif kind == "RoundOpened":
@@ -177,7 +180,7 @@ class Agent:
             print(f"The operator {again} updates of {self.partner.name}. {event['reason']}", flush=True)
         elif kind == "RunStopped" and event.get("finishes"):
             self.opened = self.named = None
-            print(f"The run finishes early. {event['reason']}", flush=True)
+            print(f"Run {self.run.id} finishes early. {event['reason']}", flush=True)
         elif kind == "RunFinished":
             self.last_round = event["rounds"] - 1
             self.seal = digest
@@ -189,7 +192,7 @@ class Agent:
             self.has_joined &= self.partner.agent in contributors
 
     def _accept_keeper(self, keeper: str, keys: Record) -> None:
-        if not is_signed(keys_digest(self.run, keeper, keys), keys["signature"], partner_keys(self.run)[keeper]):
+        if not is_signed(keys_digest(self.run, keeper, keys), keys["signature"], self.run.partners[keeper]):
             raise Refused(f"The keys of keeper {keeper} are not signed by its partner for run {self.run.id}.")
         if self.keeper and keeper == self.partner.name:
             self.keeper.check_published(keys)
@@ -200,4 +203,4 @@ class Agent:
         if is_federated and self.follower.has_read_history() and self.follower.fold:
             self.is_unevaluated = not self.run.is_evaluated(number)
             if not self.is_unevaluated:
-                self.tasks.put(self.follower.fold.snapshot())
+                self.tasks.put(partial(self._compute, self.follower.fold.snapshot()))

@@ -1,18 +1,25 @@
 """Runs clients that were written for Flower's NumPyClient. Flower itself is not needed."""
 
+import copy
 import inspect
 import math
+import traceback
+import weakref
+from abc import ABC, abstractmethod
 from collections.abc import Iterable
+from pathlib import Path
 from typing import Any, Protocol
 
 import numpy as np
 
 from coppice.records import Arrays, Floats, Record
 from coppice.refused import Refused
-from coppice.rules import LEAST_SAMPLES, NEEDS_SAMPLES
+from coppice.rules import LEAST_SAMPLES, NEEDS_SAMPLES, OWN_LOTS
 from coppice.trainer import Judged, Tested, Trained, Work
 
 Config = dict[str, Any]
+
+WRAP = "wrap it in a ClientApp or NumPyClient of Flower, and give that as client="
 
 
 class NumPyClient(Protocol):
@@ -21,24 +28,51 @@ class NumPyClient(Protocol):
     def fit(self, parameters: Arrays, config: Config) -> tuple[Arrays, int, Config]: ...
 
 
-class FlowerTrainer:
-    """Trains as the client does. The settings of the run are in its config."""
+class ReplyError(ValueError):
+    """A client's answer cannot become an update."""
+
+
+def vector(arrays: Arrays) -> Floats:
+    return np.concatenate([np.asarray(array, np.float32).ravel() for array in arrays])
+
+
+def trial_weights(shape: list[int]) -> Floats:
+    """Any network can compute with these. Vectors are positive, because some are variances."""
+    return np.random.default_rng(0).uniform(-0.05 if len(shape) > 1 else 0, 0.05, shape).astype(np.float32)
+
+
+class ClientTrainer(ABC):
+    """Trains as a client does. The settings of the run are in its config."""
 
     prunes = False
     knows_classes = False
     samples = None  # a client says how many it has used, but only afterwards
 
-    def __init__(self, client: NumPyClient) -> None:
-        self.client: NumPyClient = getattr(client, "numpy_client", client)  # to_client() and client_fn() wrap it
-        try:
-            inspect.signature(self.client.fit).bind([], {})
-        except (AttributeError, TypeError):
-            raise Refused(
-                "The client must have fit(parameters, config), as Flower's NumPyClient has. client_fn(context) gives"
-                " one; an app with @app.train() has none.") from None
-        self.example: Arrays = []  # newer clients do not say what they have
-        if hasattr(self.client, "get_parameters"):
-            self.example = [np.asarray(array) for array in self.client.get_parameters({})]
+    def __init__(self, example: Arrays) -> None:
+        self.example = example  # none if the client does not say what it has
+        self.used: int | None = None  # samples, in the rehearsal
+
+    @abstractmethod
+    def fit(self, arrays: Arrays, config: Config) -> tuple[Arrays, int, Config]: ...
+
+    def rehearse(self) -> str | None:
+        if self.example and self.used is None:
+            print("Trying your client for one round. Nothing is sent.", flush=True)
+            parameters = vector(self.example)
+            try:
+                work = Work(0, 1, LEAST_SAMPLES, 0.01, parameters, np.ones(len(parameters), bool), None, False)
+                _, self.used = self.fitted(work)
+            except Exception as e:
+                at = traceback.extract_tb(e.__traceback__)[-1]
+                where = "" if isinstance(e, ReplyError) else f" ({type(e).__name__} at {at.filename}:{at.lineno})"
+                return f"your client fails in a trial round: {' '.join(str(e).split()).rstrip('.')}{where}"
+        return None
+
+    def use_lots(self, path: Path, secret: bytes) -> None:
+        print(f"Only your client sees its data. {OWN_LOTS}", flush=True)
+
+    def private_samples(self) -> int | None:
+        return self.used
 
     def private_faults(self) -> Iterable[str]:
         """Only the client knows its data."""
@@ -47,7 +81,7 @@ class FlowerTrainer:
     def arrange(self, tensors: list[Record]) -> str | None:
         """Clients have no names for their arrays, so only shapes can be compared."""
         theirs = [tensor["shape"] for tensor in tensors]
-        self.example = self.example or [np.zeros(shape, np.float32) for shape in theirs]
+        self.example = self.example or [trial_weights(shape) for shape in theirs]
         yours = [list(array.shape) or [1] for array in self.example]
         return None if theirs == yours else f"its network has arrays of {theirs}, but your client has {yours}"
 
@@ -61,17 +95,66 @@ class FlowerTrainer:
         return found
 
     def train(self, work: Work) -> Trained:
+        try:
+            trained, samples = self.fitted(work)
+        except ReplyError as e:
+            raise Refused(f"Your client fails: {e}.", "NETWORK") from None
+        if work.seed is None and samples < LEAST_SAMPLES:
+            raise Refused(f"Your client has used only {samples} samples; {NEEDS_SAMPLES}.", "SAMPLES")
+        return trained
+
+    def fitted(self, work: Work) -> tuple[Trained, int]:
         config = {
             "server_round": work.round + 1, "local_steps": work.steps, "batch_size": work.batch,
             "learning_rate": work.learning_rate, "lr": work.learning_rate}
-        arrays, samples, metrics = self.client.fit(self.arrays(work.parameters), config)
-        if work.seed is None and samples < LEAST_SAMPLES:
-            raise Refused(f"Your client has used only {samples} samples; {NEEDS_SAMPLES}.")
+        arrays, samples, metrics = self.fit(self.arrays(work.parameters), config)
         shapes, expected = ([np.shape(array) or (1,) for array in found] for found in (arrays, self.example))
         if shapes != expected:
-            raise Refused(f"Your client's fit() must return arrays of {expected}, but returned {shapes}.")
-        delta = np.concatenate([np.asarray(array, np.float32).ravel() for array in arrays]) - work.parameters
-        return Trained(delta, np.zeros_like(delta), metrics.get("train_loss"))
+            raise ReplyError(f"it must return arrays of {expected}, but returned {shapes}")
+        delta, loss = vector(arrays) - work.parameters, metrics.get("train_loss")
+        return Trained(delta, np.zeros_like(delta), None if loss is None else float(loss)), int(samples)
+
+    def finish(self, parameters: Floats) -> Arrays:
+        return self.arrays(parameters)
+
+
+class FlowerTrainer(ClientTrainer):
+    """Calls a NumPyClient."""
+
+    def __init__(self, client: NumPyClient) -> None:
+        self.client: Any = getattr(client, "numpy_client", client)  # to_client() and client_fn() wrap it
+        self.training: weakref.WeakSet[FlowerTrainer] = weakref.WeakSet()  # the forks that share the client
+        try:
+            first = next(iter(inspect.signature(self.client.fit).bind([], {}).arguments))
+        except (AttributeError, TypeError, ValueError):
+            first = None
+        if first in (None, "X", "x"):  # the models of scikit-learn and Keras have fit(X, y)
+            raise Refused(
+                f"A client must have fit(parameters, config), which this {type(client).__name__} has not: {WRAP}.")
+        try:
+            arrays = self.client.get_parameters({}) if hasattr(self.client, "get_parameters") else []
+            super().__init__([np.array(array) for array in arrays])
+            vector([np.zeros(0), *self.example])
+        except Exception as e:
+            raise Refused(f"Your client's get_parameters(config) must return arrays of numbers: {e}.") from None
+
+    def fork(self) -> "FlowerTrainer":
+        return copy.copy(self)
+
+    def train(self, work: Work) -> Trained:
+        # A copy of the client would be worse: its optimiser might no longer belong to the network that it trains.
+        if self.training and self not in self.training:
+            print(
+                "Several runs share your client, and what it keeps between rounds, such as an optimiser. To keep them"
+                " apart, give client=ClientApp(client_fn).", flush=True)
+        self.training.add(self)
+        return super().train(work)
+
+    def fit(self, arrays: Arrays, config: Config) -> tuple[Arrays, int, Config]:
+        reply = self.client.fit(arrays, config)
+        if not isinstance(reply, (tuple, list)) or len(reply) != 3:
+            raise ReplyError("fit() must return its arrays, the number of samples, and a dict")
+        return reply[0], reply[1], reply[2]
 
     def test(self, parameters: Floats) -> Tested | None:
         evaluate = getattr(self.client, "evaluate", None)
@@ -81,6 +164,3 @@ class FlowerTrainer:
         if not samples:  # Flower's own evaluate() does nothing
             return None
         return Tested(samples, float(loss), Judged(float(metrics.get("accuracy", math.nan))))
-
-    def finish(self, parameters: Floats) -> Arrays:
-        return self.arrays(parameters)

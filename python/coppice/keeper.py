@@ -1,7 +1,6 @@
 """A partner's keeper: it takes back the pads of a round, so that the sum of all updates can be read, and no other."""
 
 import base64
-import datetime
 from pathlib import Path
 
 import numpy as np
@@ -10,22 +9,19 @@ from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 
 from coppice.model import Snapshot
-from coppice.partner import EPOCH, Partner, is_signed, public_bytes, voucher_content, write_secret
+from coppice.partner import EPOCH, Partner, is_signed, public_bytes, today, voucher_content, write_secret
 from coppice.privacy import UNSIGNED, opened, total
 from coppice.records import Record, digest, octets, text
 from coppice.refused import Refused
 from coppice.relay import Log
 from coppice.run import SLACK_MILLIS, Run
+from coppice.sets import Keys, Sets
 from coppice.update import submissions, submit
 
 
 def keys_digest(run: Run, keeper: str, keys: Record) -> bytes:
     """What a partner signs for its keeper."""
     return digest("KeeperKeys", octets(run.digest), text(keeper), octets(keys["x25519"]), octets(keys["mlKem"]))
-
-
-def partner_keys(run: Run) -> dict[str, bytes]:
-    return {partner["name"]: partner["publicKey"] for partner in run.definition["privacy"]["partners"]}
 
 
 class Memory:
@@ -48,7 +44,7 @@ class Memory:
             except (ValueError, IndexError, AssertionError):
                 raise Refused(
                     f"{path} is damaged, or from 'coppice join'. Continue this run with that command, or start"
-                    " a new run.") from None
+                    " a new run.", "KEYS") from None
         else:
             self.keys = X25519PrivateKey.generate(), MLKEM768PrivateKey.generate()
             self.remember(-1, b"")
@@ -71,10 +67,12 @@ class Memory:
 class Keeper:
     """Unblinds the sums of one run. Only signatures count, because the operator writes the ledger."""
 
-    def __init__(self, log: Log, run: Run, partner: Partner, known: dict[str, bytes]) -> None:
+    def __init__(self, log: Log, run: Run, partner: Partner) -> None:
         self.log = log
         self.run = run
         self.partner = partner
+        self.question: Keys | None = None  # the partners of a sum that waits for the owner's yes
+        self.absence: str | None = None
         directory = partner.directory / "keeper"
         directory.mkdir(exist_ok=True)
         self.path = directory / f"{run.id}.keys"
@@ -83,17 +81,15 @@ class Keeper:
         self.memory = Memory(self.path)
         self.agents = {
             agent["agentId"]: agent for agent in run.definition["trustedKeys"]
-            if is_signed(voucher_content(agent), agent["voucher"], known.get(agent["partner"], b""))}
+            if is_signed(voucher_content(agent), agent["voucher"], run.partners.get(agent["partner"], b""))}
 
     def check_vouchers(self) -> None:
-        partners = partner_keys(self.run)
-        today = (datetime.datetime.now(datetime.timezone.utc).date() - EPOCH).days
         for agent in self.run.definition["trustedKeys"]:
-            genuine = is_signed(voucher_content(agent), agent["voucher"], partners[agent["partner"]])
-            if not genuine or agent["vouchedUntil"] < today:
+            genuine = is_signed(voucher_content(agent), agent["voucher"], self.run.partners.get(agent["partner"], b""))
+            if not genuine or agent["vouchedUntil"] < (today() - EPOCH).days:
                 raise Refused(
                     f"Run {self.run.id}: partner {agent['partner']} does not vouch for agent {agent['agentId']}, or no"
-                    " longer. It must take part again before the next run is defined.")
+                    " longer. It must take part again before the next run is defined.", "VOUCHER")
 
     def joined(self) -> Record:
         """What the keeper writes to join the run."""
@@ -111,23 +107,26 @@ class Keeper:
         if keys["x25519"] != self.memory.published()["x25519"]:
             raise Refused(
                 f"Keeper {self.partner.name} has lost its keys for run {self.run.id}, so the run cannot continue."
-                " Start a new run.")
+                " Start a new run.", "KEYS")
 
     def check_closed(self, number: int) -> None:
         if number > self.memory.round:
             raise Refused(
                 f"{self.path} is older than run {self.run.id}: it is from a backup, or another process has answered"
-                " for this partner. Start a new run.")
+                " for this partner. Start a new run.", "KEYS")
 
-    def answer(self, named: Record, list_digest: bytes, opened_round: Record, start: Snapshot) -> None:
-        """Unblinds the sum of these contributors, or says why not."""
+    def answer(self, named: Record, list_digest: bytes, opened_round: Record, start: Snapshot) -> bool:
+        """Unblinds the sum of these contributors, or says why not. Returns False while its owner has not agreed."""
+        if self.question and not self.is_agreed(self.question):
+            return False
         number = named["round"]
         if number < self.memory.round or (number == self.memory.round and list_digest != self.memory.answered):
             self.refuse(number, "it was unblinded before with other contributors")
         trusted = {agent["agentId"]: agent["publicKey"] for agent in self.run.definition["trustedKeys"]}
         found = submissions(self.log, self.run, opened_round["openedAt"] - SLACK_MILLIS, trusted)
         updates = [found.get(contributor["submissionDigest"], {}) for contributor in named["contributors"]]
-        self.check(named, updates, start)
+        if not self.is_agreed(self.check(named, updates, start)):
+            return False
         own = self.run.definition["privacy"]["keepers"].index(self.partner.name)
         published = self.memory.published()
         secrets = [
@@ -148,8 +147,20 @@ class Keeper:
              "unblinds": list_digest},
             {"DELTA": int(start.mask.sum()), "IMPORTANCE": len(start.mask) if opened_round["importance"] else 0},
             unblind)
+        return True
 
-    def check(self, named: Record, updates: list[Record], start: Snapshot) -> None:
+    def is_agreed(self, partners: Keys) -> bool:
+        """A sum without a straggler shows as much as a run without it."""
+        absence = Sets(self.partner.directory).absence(partners)
+        if absence != self.absence:
+            self.partner.report(self.log, self.run, [self.partner.name], absence)
+            if absence:
+                print(f"Run {self.run.id} waits for your yes to a sum of {', '.join(sorted(partners))}.", flush=True)
+        self.absence, self.question = absence, partners if absence else None
+        return not absence
+
+    def check(self, named: Record, updates: list[Record], start: Snapshot) -> Keys:
+        """Returns the partners of the contributors."""
         number = named["round"]
         seen = set()
         partners = set()
@@ -167,11 +178,15 @@ class Keeper:
         least = self.run.definition["privacy"]["quorum"]
         if len(partners) < least:
             self.refuse(number, f"it has updates of only {len(partners)} known partners, and needs {least}")
+        return {name: self.run.partners[name] for name in partners}
 
     def refuse(self, number: int, because: str) -> None:
         raise Refused(
             f"Keeper {self.partner.name} does not unblind round {number} of run {self.run.id}: {because}.")
 
-    def forget(self) -> None:
-        """Deletes the keys of a finished run. From now on, nobody can read what was sent to this keeper."""
-        self.path.unlink(missing_ok=True)
+
+def forget(partner: Partner, finished: set[str]) -> None:
+    """Deletes the keys of finished runs. From now on, nobody can read what was sent to this keeper."""
+    for path in partner.directory.glob("keeper/*.keys"):
+        if path.stem in finished:
+            path.unlink()

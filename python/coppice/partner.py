@@ -1,18 +1,15 @@
-"""What a partner has: its invitation, its key, whom it knows, and what it has agreed to.
+"""What a partner has: its invitation, its key, and its way to the log.
 
 The directory is the one of 'coppice join', so both can continue what the other has begun.
 """
 
 import base64
 import datetime
-import hashlib
-import importlib.resources
 import os
 import pathlib
 import re
 import sys
 import time
-from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import IO
 
@@ -26,6 +23,12 @@ from coppice.relay import Log, Relay
 from coppice.run import Run
 
 EPOCH = datetime.date(1970, 1, 1)
+VERSION = "0.1.0"
+FIRST_REASONS = ("DATA", "SAMPLES", "NETWORK", "PRIVACY", "CONSENT")  # all that an older relay knows
+
+
+def today() -> datetime.date:
+    return datetime.datetime.now(datetime.timezone.utc).date()
 
 
 def public_bytes(key: Ed25519PrivateKey) -> bytes:
@@ -59,6 +62,7 @@ class Invitation:
     partner: str
     secret: Ed25519PrivateKey
     certificate: str | None
+    content: bytes = b""  # of its file
 
     @staticmethod
     def read(path: str | os.PathLike[str]) -> "Invitation":
@@ -67,7 +71,9 @@ class Invitation:
             secret = serialization.load_der_private_key(base64.b64decode(values["secret"]), None)
             assert isinstance(secret, Ed25519PrivateKey)
             assert re.fullmatch("[a-z0-9-]{1,64}", values["partner"])  # it names a directory
-            return Invitation(values["address"], values["partner"], secret, values.get("certificate"))
+            return Invitation(
+                values["address"], values["partner"], secret, values.get("certificate"),
+                pathlib.Path(path).read_bytes())
         except OSError as e:
             raise Refused(f"There is no readable file {path}: {e.strerror}.") from None
         except (ValueError, KeyError, AssertionError):
@@ -82,6 +88,7 @@ class Partner:
         self.invitation = invitation
         self.name = invitation.partner
         self.agent = self.name + "-agent"
+        self.vouched = EPOCH
         self.directory = pathlib.Path(directory or self.name)
         try:
             self.directory.mkdir(parents=True, exist_ok=True)
@@ -112,7 +119,17 @@ class Partner:
         if proxy is None and (self.directory / "relay.properties").exists():
             proxy = read_properties(self.directory / "relay.properties").get("relay.proxy")
         relay = Relay(invitation.address, self.name, self.key, invitation.certificate, proxy)
-        until = datetime.datetime.now(datetime.timezone.utc).date() + datetime.timedelta(days=365)
+        self.vouch(relay)
+        self._write_properties(proxy)
+        write_secret(self.directory / "invitation", invitation.content)  # then 'coppice join' needs no argument
+        return Log(relay)
+
+    def vouch(self, relay: Relay) -> None:
+        """Vouches for the agent for a year, unless it has done so today."""
+        if self.vouched == today():
+            return
+        self.vouched = today()
+        invitation, until = self.invitation, today() + datetime.timedelta(days=365)
         agent = {
             "agentId": self.agent, "publicKey": public_bytes(self.key), "vouchedUntil": (until - EPOCH).days}
         voucher = self.key.sign(voucher_content(agent))
@@ -121,8 +138,6 @@ class Partner:
             base64.b64encode(voucher).decode(), until.isoformat()))
         signature = invitation.secret.sign(digest("RelayInvitation", text(invitation.address), text(line)))
         relay.ask_as_stranger("POST", "/v1/partners", f"{line}\n{base64.b64encode(signature).decode()}".encode())
-        self._write_properties(proxy)
-        return Log(relay)
 
     def _write_properties(self, proxy: str | None) -> None:
         path = self.directory / "relay.properties"
@@ -138,88 +153,29 @@ class Partner:
             lines.append(f"relay.proxy={proxy}")
         write_secret(path, "".join(line + "\n" for line in lines).encode())
 
-    def explain(self, log: Log, run: Run, reason: str) -> None:
-        """Tells the operator, who cannot see this script, why the agent is missing."""
-        since = int(time.time() * 1000)
-        content = digest("AgentAbsent", text(run.id), text(self.agent), text(reason), integer(since))
-        absent = {"agentId": self.agent, "reason": reason, "since": since, "signature": self.key.sign(content)}
-        log.write([(run.place("metrics"), run.id, {
-            "runId": run.id, "event": ("io.coppice.schemas.AgentAbsent", absent)})])
-
-    # ---- What only people can know
-
-    def meet(self, log: Log) -> dict[str, bytes]:
-        """The keys of all partners. People have compared them, because the operator could invent some."""
-        partners = await_partners(log)
-        path = self.directory / "partners.txt"
-        lines = path.read_text().splitlines() if path.exists() else []
-        known = {line.split()[0]: base64.b64decode(line.split()[1]) for line in lines if line[:1] not in ("", "#")}
-        if any(known.get(name) != key for name, key in partners.items()):
-            print("\nCall the other partners. Each one reads out the words next to its own name:\n")
-            for name, key in partners.items():
-                own = "   <- you read these" if name == self.name else ""
-                print(f"  {name.ljust(max(map(len, partners)))}  {key_words(name, key)}{own}")
-            if not is_yes("\nDid you hear the same words from everybody?"):
-                raise Refused(
-                    "Then somebody may be listening, or pretend to be a partner: tell the operator. Nothing was sent.")
-            told = "".join(f"{name} {base64.b64encode(key).decode()}\n" for name, key in partners.items())
-            write_secret(path, b"# Partners whose keys were compared by phone.\n" + told.encode())
-        return partners
-
-    def consent(self, partners: Iterable[str]) -> None:
-        """Asks what the partner agrees to, once."""
-        self._agree("consent", f"""
-What you agree to:
-  who    {", ".join(partners)} train one model together.
-  what   In each round, this machine trains the model on your data. It sends the change of
-         the model, hidden under random numbers. Only the sum of all changes can be read.
-  data   Your data never leave this machine.
-  when   In the private runs of these partners, while your script runs.
-""", "Do you agree?", "Without your consent, nothing happens.")
-        self._agree("any-network", """
-The operator brings the initial weights of your network. Somebody who crafts such weights
-could make a sum show single samples.
-""", "Do you trust the operator with that?", "Then you cannot take part with a network of your own.")
-
-    def _agree(self, name: str, what: str, question: str, otherwise: str) -> None:
-        path = self.directory / name
-        if not path.exists():
-            print(what)
-            write_secret(path, b"yes\n" if is_yes(question) else b"no\n")
-        if not path.read_text().startswith("yes"):
-            raise Refused(f"{otherwise} To be asked again, delete {path}.")
+    def report(self, log: Log, run: Run, who: list[str], reason: str | None = None) -> None:
+        """Tells the operator, who cannot see this script, that agent or keeper are there, or why they stay away."""
+        is_current = log.own_schema("metrics").has("AgentPresent")
+        events: list[tuple[str, Record]] = []
+        for name in who:
+            if is_current:
+                events.append(("AgentPresent", {"agentId": name, "version": f"{VERSION} (Python)"}))
+            if reason and (is_current or (name == self.agent and reason in FIRST_REASONS)):
+                since = int(time.time() * 1000)
+                content = digest("AgentAbsent", text(run.id), text(name), text(reason), integer(since))
+                events.append(("AgentAbsent", {
+                    "agentId": name, "reason": reason, "since": since, "signature": self.key.sign(content)}))
+        if events:
+            log.write([
+                (run.place("metrics"), run.id, {"runId": run.id, "event": (f"io.coppice.schemas.{kind}", event)})
+                for kind, event in events])
 
 
-def await_partners(log: Log) -> dict[str, bytes]:
-    """Waits until all partners have joined."""
-    told: list[str] = []
-    while True:
-        lines = [line.split() for line in log.relay.ask("GET", "/v1/partners").decode().splitlines()]
-        missing = [words[0] for words in lines if len(words) == 1]
-        if not missing:
-            return {words[2]: base64.b64decode(words[1]) for words in lines}
-        if missing != told:
-            print(f"Waiting until everybody has joined. Still missing: {', '.join(missing)}.", flush=True)
-            told = missing
-        time.sleep(2)
-
-
-def key_words(partner: str, key: bytes) -> str:
-    """Five words for a public key, to compare by phone. The hash is slow, so nobody can search for such a key."""
-    words = importlib.resources.files("coppice").joinpath("words.txt").read_text().splitlines()
-    hashed = hashlib.pbkdf2_hmac(
-        "sha256", base64.b64encode(key), f"Coppice words for {partner}".encode(), 200_000, 8)
-    bits = int.from_bytes(hashed, "big")
-    return " ".join(words[bits >> 10 * word & 1023] for word in range(5))
-
-
-def is_yes(question: str) -> bool:
-    try:
-        return input(question + " [y/N] ").strip().lower().startswith("y")
-    except (EOFError, NotImplementedError):  # the second one is from notebooks that run without a person
-        raise Refused(
-            "This question needs an answer: run this in a terminal or an open notebook once. Later starts remember"
-            " it.") from None
+def listed_partners(log: Log) -> tuple[dict[str, bytes], list[str]]:
+    """The keys of the partners that have joined, and the names of those that are only invited."""
+    lines = [line.split() for line in log.relay.ask("GET", "/v1/partners").decode().splitlines()]
+    joined = {words[2]: base64.b64decode(words[1]) for words in lines if len(words) > 1}
+    return joined, [words[0] for words in lines if len(words) == 1]
 
 
 # ---- Files

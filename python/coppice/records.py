@@ -96,6 +96,10 @@ class Schema:
             for inner in part:
                 self._collect(inner)
 
+    def has(self, name: str) -> bool:
+        """Whether it has a record with this name. The schemas of an older relay lack some."""
+        return name in self._fields
+
     def decode(self, value: bytes, newest: "Schema | None" = None) -> Record:
         """Reads a record. The newest schema adds the defaults of fields that are missing in older ones."""
         record = fastavro.schemaless_reader(

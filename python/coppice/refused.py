@@ -15,6 +15,11 @@ class Refused(Ending):
     A script that does not catch it ends with this sentence instead of a stack trace.
     """
 
+    def __init__(self, sentence: str, reason: str = "LOG") -> None:
+        """The reason is all that the operator learns: a word of AbsenceReason."""
+        super().__init__(sentence)
+        self.reason = reason
+
     def _render_traceback_(self) -> list[str]:
         """What notebooks show."""
         return [str(self)]

@@ -62,6 +62,8 @@ class Relay:
         self.lock = threading.Lock()
         self.proxy = proxy or urllib.request.getproxies().get("https")
         self.was_reached = False
+        self.patience: float = PATIENCE  # at least
+        self.is_closed = False  # ends the threads that still use it
         context = ssl.create_default_context()
         if certificate:
             context.load_verify_locations(cadata=base64.b64decode(certificate))
@@ -98,9 +100,11 @@ class Relay:
     def _answer(
             self, method: str, path: str, body: bytes, token: str, wait: float, patience: float, repeated: bool,
     ) -> bytes:
-        give_up = time.monotonic() + patience
+        give_up = time.monotonic() + max(patience, self.patience)
         pause = FIRST_PAUSE
         while True:
+            if self.is_closed:
+                raise RelayError(0, f"The connection to {self.address} is closed.")
             request = urllib.request.Request(self.address + path, body or None, method=method)
             request.add_header("Authorization", "Bearer " + token)
             request.add_header("Content-Type", "application/octet-stream")

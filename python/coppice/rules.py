@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator
 
-from coppice.keeper import partner_keys
+from coppice.partner import Partner, public_bytes
 from coppice.records import Record
 from coppice.run import Run
 from coppice.trainer import Trainer
 
 LEAST_SAMPLES = 50
 NEEDS_SAMPLES = f"a private run needs {LEAST_SAMPLES}, or the sum could show them"
+OWN_LOTS = f"So take care yourself: change at least {LEAST_SAMPLES} samples at once, or sums could show them."
 LEAST_STEP, LARGEST_STEP = 0.001, 0.5
 LARGEST_SERVER_RATE, LARGEST_ADAM_RATE = 2, 0.1
 LEAST_BATCH = 100  # for a learning rate of 1
@@ -20,21 +21,41 @@ WIDEST_RANGE = 1000  # of a learning rate, that a parameter may change in a roun
 Fault = tuple[str, str]
 
 
-def faults(run: Run, partner: str, known: dict[str, bytes], trainer: Trainer, open_runs: bool) -> Iterator[Fault]:
-    """Why a run is none to take part in."""
-    if run.definition["pruning"]["policy"] != "none" and not trainer.prunes:
-        yield "it prunes the network, which your client cannot; define it with pruning.policy=none", "NETWORK"
-    if run.definition["privacy"]:
-        yield from private_faults(run, partner, known, trainer.samples)
-        yield from ((fault, "DATA") for fault in trainer.private_faults())
+def run_faults(run: Run, partner: Partner, open_runs: bool) -> Iterator[Fault]:
+    """Why neither agent nor keeper take part in a run."""
+    if run.is_private:
+        if run.partners[partner.name] != public_bytes(partner.key):
+            yield f"it knows {partner.name} by another key; ask the operator for a new run", "KEYS"
+        if partner.name not in run.definition["privacy"]["keepers"]:
+            yield f"{partner.name} is not one of its keepers", "PRIVACY"
+        yield from ((fault, "CONSENT") for fault in sum_faults(run.definition, run.last_round))
     elif not open_runs:
         yield "it is open, so everybody could read your updates; allow that with open_runs=True", "PRIVACY"
+    yield from ((fault, "NETWORK") for fault in unsupported(run.definition))
+
+
+def trainer_faults(run: Run, trainer: Trainer) -> Iterator[Fault]:
+    """Why a network or its data do not fit a run. If they do, the trainer is arranged for it."""
+    if fault := trainer.arrange(run.definition["model"]["tensors"]):
+        yield fault, "NETWORK"
+    if run.definition["pruning"]["policy"] != "none" and not trainer.prunes:
+        yield "it prunes the network, which your client cannot; define it with pruning.policy=none", "NETWORK"
     if run.definition["training"]["classWeights"] and not trainer.knows_classes:
         yield ("rare classes count more in it, which needs a loss= and one class per sample; define it with"
                " training.class-weights=false"), "NETWORK"
     if run.definition["training"].get("weights") == "SAMPLES" and trainer.samples is None:
         yield "updates count by the number of samples in it; define it without training.weights", "NETWORK"
-    yield from ((fault, "NETWORK") for fault in unsupported(run.definition))
+    if fault := trainer.rehearse():
+        yield fault, "NETWORK"
+    if run.is_private:
+        if fault := too_few(trainer.private_samples()):
+            yield fault, "SAMPLES"
+        yield from ((fault, "DATA") for fault in trainer.private_faults())
+
+
+def too_few(samples: int | None) -> str | None:
+    is_enough = samples is None or samples >= LEAST_SAMPLES
+    return None if is_enough else f"you can use only {samples} samples; {NEEDS_SAMPLES}"
 
 
 def unsupported(run: Record) -> Iterator[str]:
@@ -51,19 +72,6 @@ def unsupported(run: Record) -> Iterator[str]:
         yield "agents upload only a part of the importance; define it without encoding.importance-share"
     if not run["privacy"] and not encodings <= {"FLOAT32", "BFLOAT16"}:
         yield "this package knows only the encodings float32 and bfloat16"
-
-
-def private_faults(run: Run, partner: str, known: dict[str, bytes], samples: int | None) -> Iterator[Fault]:
-    """What could show single people, although nobody can read a single update."""
-    privacy = run.definition["privacy"]
-    counted = [name for name, key in partner_keys(run).items() if known.get(name) == key]
-    if len(counted) < privacy["quorum"]:
-        yield f"it has only {len(counted)} partners that you know; it must have {privacy['quorum']}", "PRIVACY"
-    if partner not in counted or partner not in privacy["keepers"]:
-        yield f"{partner} is not one of its keepers", "PRIVACY"
-    if samples is not None and samples < LEAST_SAMPLES:
-        yield f"you have only {samples} samples; {NEEDS_SAMPLES}", "SAMPLES"
-    yield from ((fault, "CONSENT") for fault in sum_faults(run.definition, run.last_round))
 
 
 def sum_faults(definition: Record, last_round: int) -> Iterator[str]:

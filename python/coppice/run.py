@@ -1,6 +1,5 @@
 """Follows a run in the log."""
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -10,6 +9,7 @@ from coppice.refused import Refused
 from coppice.relay import END, START, WAIT, Entry, Log
 
 SLACK_MILLIS = 60_000  # the brokers' clocks may differ
+MOST_VOID_ROUNDS = 3  # in a row; then a private run opens no more
 
 
 @dataclass(frozen=True)
@@ -33,6 +33,12 @@ class Run:
     def is_private(self) -> bool:
         return bool(self.definition["privacy"])
 
+    @property
+    def partners(self) -> dict[str, bytes]:
+        """The keys of a private run's partners."""
+        partners = self.definition["privacy"]["partners"] if self.is_private else []
+        return {partner["name"]: partner["publicKey"] for partner in partners}
+
     def place(self, topic: str) -> str:
         return f"{topic}-{self.partition}"
 
@@ -51,22 +57,47 @@ def read_run(log: Log, entry: Entry) -> Run:
     return Run(definition, newest.digest(definition), entry.partition, entry.timestamp - SLACK_MILLIS)
 
 
-def await_runs(log: Log) -> Iterator[Run]:
-    """All runs, the oldest first, and then those that will be defined."""
-    positions = log.offsets(log.places("runs"), START)
-    found = sorted(log.read(positions), key=lambda entry: entry.timestamp)
-    for entry in found:
-        yield read_run(log, entry)
-        positions[f"runs-{entry.partition}"] = entry.offset + 1
-    while True:
-        new, positions = log.fetch(positions)
-        for entry in new:
-            yield read_run(log, entry)
+class Runs:
+    """All runs, and how they stand. It reads definitions and the ledger, but no models."""
 
+    def __init__(self, log: Log) -> None:
+        self.log = log
+        self.positions = log.offsets(log.places("runs") + log.places("rounds"), START)
+        self.defined: set[str] = set()
+        self.begun: set[str] = set()
+        self.stopped: set[str] = set()
+        self.finished: set[str] = set()
+        self.void_rounds: dict[str, int] = {}
 
-def is_finished(log: Log, run: Run) -> bool:
-    entries = log.read(log.offsets([run.place("rounds")], run.since))
-    return any(entry.key == run.id and log.decode(entry)["event"][0] == "RunFinished" for entry in entries)
+    def read_on(self) -> list[Run]:
+        """Reads all that is there now. Returns the new runs, the oldest first."""
+        new = []
+        ends = self.log.offsets(list(self.positions), END)
+        while any(self.positions[place] < end for place, end in ends.items()):
+            entries, self.positions = self.log.fetch(self.positions, 1)
+            for entry in entries:
+                if entry.topic == "rounds":
+                    self._note(entry.key, *self.log.decode(entry)["event"])
+                elif entry.key not in self.defined:
+                    self.defined.add(entry.key)
+                    new.append(read_run(self.log, entry))
+        return sorted(new, key=lambda run: run.since)
+
+    def _note(self, run: str, kind: str, event: Record) -> None:
+        if kind == "RoundOpened":
+            self.begun.add(run)
+        elif kind == "RoundClosed":
+            self.void_rounds[run] = self.void_rounds.get(run, 0) + 1 if event.get("voided") else 0
+        elif kind == "RunStopped" and not event.get("finishes"):
+            self.stopped.add(run)
+        elif kind in ("RunStopped", "RunResumed"):
+            self.stopped.discard(run)
+        elif kind == "RunFinished":
+            self.finished.add(run)
+
+    def is_halted(self, run: Run) -> bool:
+        """Whether it opens no round, whatever its partners do."""
+        return run.id in self.stopped or self.void_rounds.get(run.id, 0) >= MOST_VOID_ROUNDS
 
 
 def no_model(run: str, rounds: int) -> Refused:

@@ -3,9 +3,12 @@
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass
+from pathlib import Path
 from typing import NamedTuple, Protocol
 
 from coppice.records import Arrays, Flags, Floats, Record
+
+SUFFIXES = {"WEIGHT": "weight", "BIAS": "bias", "RUNNING_MEAN": "running_mean", "RUNNING_VARIANCE": "running_var"}
 
 
 @dataclass(frozen=True)
@@ -69,6 +72,18 @@ class Trainer(Protocol):
     @property
     def samples(self) -> int | None:
         """The number of samples, if it is known before the first round."""
+
+    def fork(self) -> "Trainer":
+        """A trainer for one run. Forks share network and data, so only one may compute at a time."""
+
+    def rehearse(self) -> str | None:
+        """Tries what it has not tried yet, so that a mistake shows before others wait. Returns what went wrong."""
+
+    def use_lots(self, path: Path, secret: bytes) -> None:
+        """Lets the samples of private runs change only in lots, or says that it cannot."""
+
+    def private_samples(self) -> int | None:
+        """The number of samples that a private run would use, if it is known."""
 
     def private_faults(self) -> Iterable[str]:
         """Why the sum of updates could show single samples of this data."""

@@ -1,7 +1,9 @@
 """Trains any PyTorch network on any data set. The run says how: all agents train by the same rules."""
 
+import copy
 import secrets
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -11,9 +13,10 @@ from torch.utils.data import DataLoader, Dataset, IterableDataset, default_colla
 
 from coppice.answers import answers, judged, middle
 from coppice.compact import without_cut_units
+from coppice.lots import ChangedError, Lots
 from coppice.records import Arrays, Flags, Floats, Record
 from coppice.refused import Refused
-from coppice.trainer import Tested, Trained, Work
+from coppice.trainer import SUFFIXES, Tested, Trained, Work
 
 Loss = Callable[[Any, Any], torch.Tensor]
 Step = Callable[[torch.nn.Module, Any], torch.Tensor]
@@ -23,8 +26,6 @@ Places = npt.NDArray[np.int64]
 # The same limits as those of Coppice's own agents.
 MOST_COMMON = 0.6  # share of the inputs' squares that all samples have in common
 LARGEST_VALUE = 5  # root of the inputs' mean square
-
-SUFFIXES = {"WEIGHT": "weight", "BIAS": "bias", "RUNNING_MEAN": "running_mean", "RUNNING_VARIANCE": "running_var"}
 
 
 class Network:
@@ -152,10 +153,42 @@ class TorchTrainer:
         check_samples(data)
         if test is not None:
             check_samples(test)
-        assert isinstance(data, Sized)
-        self.samples = len(data)
+        self.lots: Lots | None = None
         self.knows_classes = False
         self.try_out()
+        self.local = self.local_buffers()
+
+    @property
+    def samples(self) -> int:
+        assert isinstance(self.data, Sized)
+        return len(self.data)
+
+    def fork(self) -> "TorchTrainer":
+        forked = copy.copy(self)
+        forked.network = copy.copy(self.network)  # each run has its own order
+        return forked
+
+    def local_buffers(self) -> Tensors:
+        """A copy of the buffers that do not travel, such as counters. Each run has its own."""
+        travelling = {id(value) for value in self.network.tensors.values()}
+        saved = self.network.model.state_dict()
+        return {
+            name: value.clone() for name, value in self.network.model.named_buffers()
+            if name in saved and id(value) not in travelling}
+
+    def load(self, parameters: Floats) -> None:
+        self.network.load(parameters)
+        for name, value in self.local.items():
+            self.network.model.get_buffer(name).data = value.clone()
+
+    def rehearse(self) -> None:
+        """The constructor has tried everything."""
+
+    def use_lots(self, path: Path, secret: bytes) -> None:
+        self.lots = Lots(self.data, path, secret)
+
+    def private_samples(self) -> int:
+        return len(self.lots.usable()) if self.lots else self.samples
 
     @torch.enable_grad()  # whatever the script has set, as for the steps
     def try_out(self) -> None:
@@ -227,7 +260,8 @@ class TorchTrainer:
         """The samples of a round's steps: one permutation of all samples after another."""
         count = work.steps * work.batch
         if work.seed is None:
-            drawn = [secrets.randbelow(self.samples) for _ in range(count)]
+            usable = self.lots.use() if self.lots else range(self.samples)
+            drawn = [secrets.choice(usable) for _ in range(count)]
         else:
             first = work.round * count
             epochs = {
@@ -237,17 +271,28 @@ class TorchTrainer:
         return [drawn[start:start + work.batch] for start in range(0, count, work.batch)]
 
     def train(self, work: Work) -> Trained:
-        self.network.load(work.parameters)
+        if work.seed is not None or not self.lots:
+            return self.train_on(self.data, work)
+        for remedy in (self.lots.read, self.lots.give_up):  # samples that change twice in a row are random
+            try:
+                return self.train_on(self.lots, work)
+            except ChangedError:
+                remedy()
+        return self.train_on(self.lots, work)
+
+    def train_on(self, data: Dataset[Any], work: Work) -> Trained:
+        self.load(work.parameters)
         network, places = self.network, np.arange(len(self.network))
         if not work.needs_gradients and not self.step:
             network, places = self.without_cut_units(work)
         network.load(work.parameters[places])
         before = network.vector()
-        batches = (self.batch(samples, self.data) for samples in self.draw(work))
+        batches = (self.batch(samples, data) for samples in self.draw(work))
         active = network.split(torch.from_numpy(work.mask[places]))
         summed, loss = self.run_steps(network, batches, work.learning_rate, active, work.class_weights)
         delta, gradients = np.zeros((2, len(self.network)), np.float32)
         delta[places], gradients[places] = network.vector() - before, joined(summed)
+        self.local = self.local_buffers()
         return Trained(delta, gradients, float(loss) / work.steps)
 
     def without_cut_units(self, work: Work) -> tuple[Network, Places]:
@@ -292,7 +337,7 @@ class TorchTrainer:
     def test(self, parameters: Floats) -> Tested | None:
         if self.held_out is None:
             return None
-        self.network.load(parameters)
+        self.load(parameters)
         self.network.model.eval()
         assert isinstance(self.held_out, Sized)
         count, total = len(self.held_out), 0.0
@@ -312,4 +357,4 @@ class TorchTrainer:
             return Tested(count, total / count, judged(found, lambda: middle(self.loss, outputs, targets)))
 
     def finish(self, parameters: Floats) -> None:
-        self.network.load(parameters)
+        self.load(parameters)

@@ -45,6 +45,7 @@ class LocalWork:
         self.run = run
         self.partner = partner
         self.trainer = trainer
+        self.samples = trainer.samples  # as the agent declares them when it joins
         self.importance = np.zeros(0, np.float32)
         self.bytes_read = 0  # when it was asked before
 
@@ -52,8 +53,8 @@ class LocalWork:
     def weight(self) -> int:
         """How much an update counts in the mean."""
         training = self.run.definition["training"]
-        if training.get("weights") == "SAMPLES" and self.trainer.samples:
-            return self.trainer.samples
+        if training.get("weights") == "SAMPLES" and self.samples:
+            return self.samples
         return int(training["localSteps"] * training["batchSize"])
 
     def answer(self, asked: Asked) -> None:
@@ -68,8 +69,8 @@ class LocalWork:
         seconds = time.monotonic() - begin
         if not np.isfinite(trained.delta).all():
             raise Refused(
-                f"Round {number + 1}: the training diverged. Look for gaps in your data. If there are none, a lower"
-                " training.learning-rate may help.")
+                f"Round {number + 1} of run {self.run.id}: the training diverged. Look for gaps in your data. If there"
+                " are none, a lower training.learning-rate may help.", "DATA")
         vectors = {
             "DELTA": trained.delta[asked.start.mask],
             "IMPORTANCE": self._upload(trained.gradients, asked.opened["importance"])}
@@ -102,8 +103,8 @@ class LocalWork:
         self.bytes_read = asked.bytes_read
         loss = "" if trained.loss is None else f"loss {trained.loss:.4f}, "
         print(
-            f"Round {number + 1} of {self.run.last_round + 1}: {loss}{asked.start.density:.0%} of the weights",
-            flush=True)
+            f"Round {number + 1} of {self.run.last_round + 1}: {loss}{asked.start.density:.0%} of the weights"
+            f" ({self.run.id})", flush=True)
 
     def _needs_gradients(self) -> bool:
         """Whether mask decisions need the gradients of pruned weights."""

@@ -1,6 +1,7 @@
 """Clients in the way of Flower's guides."""
 
 import types
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -86,3 +87,27 @@ def test_mistakes_of_a_client_do_not_become_updates() -> None:
     client.fit = lambda parameters, config: (parameters[::-1], 100, {})  # type: ignore[method-assign]
     with pytest.raises(coppice.Refused, match=r"must return arrays of \[\(2, 2\), .*, but returned \[\(1,\), "):
         trainer.train(work(trainer, [1]))
+
+
+def test_what_does_not_fit_is_refused_before_joining(invitation: Path) -> None:
+    regression = types.SimpleNamespace(fit=lambda X, y, sample_weight=None: None)  # noqa: N803  as in scikit-learn
+    silent, broken = Client(), Client()
+    silent.fit = lambda parameters, config: None
+    broken.fit = lambda parameters, config: config["epochs"]
+    few = {"model": torch.nn.Linear(1, 1), "data": [(torch.ones(1),) * 2] * 49, "loss": torch.nn.MSELoss()}
+    for sentence, arguments in (
+            ("wrap it in a ClientApp", {"client": regression}),
+            ("model= takes a torch.nn.Module", {**few, "model": regression}),
+            ("must return its arrays, the number of samples", {"client": silent}),
+            (r"'epochs' \(KeyError at .*test_flower.py", {"client": broken}),
+            ("only 49 samples", {"client": Client(49)}),
+            ("only 49 samples", few)):
+        with pytest.raises(coppice.Refused, match=sentence):
+            coppice.join(invitation, directory=invitation, **arguments)  # a later step would fail at this directory
+
+
+@pytest.fixture
+def invitation(tmp_path: Path) -> Path:
+    path = tmp_path / "a.invitation"
+    path.write_text(f"address=https://localhost:1\npartner=a\nsecret=MC4CAQAwBQYDK2VwBCIEI{'A' * 43}\n")
+    return path

@@ -257,3 +257,18 @@ def test_no_tensor_stays_on_the_wrong_device() -> None:
 
 def test_training_stays_where_the_model_is() -> None:
     assert TorchTrainer(network().to("meta"), samples(), cross_entropy, None, None).device.type == "meta"
+
+
+def test_runs_do_not_mix() -> None:
+    def trainer() -> TorchTrainer:
+        model = network()
+        model[1].momentum = None  # then its counter, which does not travel, weighs the statistics
+        return TorchTrainer(model, samples(), cross_entropy, "cpu", None)
+
+    alone, shared = trainer(), trainer()
+    first, second = shared.fork(), shared.fork()
+    second.arrange([{"layer": name, "shape": shape} for name, shape in reversed(shared.network.shapes().items())])
+    asked = work(alone.network)
+    for _ in range(2):
+        second.train(work(second.network))
+        assert np.array_equal(first.train(asked).delta, alone.train(asked).delta)

@@ -1,0 +1,235 @@
+"""Takes part in all runs that a partner agrees to.
+
+The script's thread computes for one run at a time, in the order in which rounds ask. It never waits for a single run
+or for a person, so runs cannot block each other.
+"""
+
+import contextlib
+import queue
+import time
+from typing import NamedTuple
+
+from coppice.agent import Agent, Tasks
+from coppice.keeper import Keeper, forget
+from coppice.partner import Partner, listed_partners
+from coppice.questions import Questions
+from coppice.records import Arrays, Floats
+from coppice.refused import Refused
+from coppice.relay import FOREVER, Log
+from coppice.rules import run_faults, trainer_faults
+from coppice.run import Run, Runs
+from coppice.sets import Keys, Sets
+from coppice.trainer import Trainer
+
+LEAST_PARTNERS = 3
+LOOK_EVERY = 2  # seconds between looks at runs, partners and answers
+
+
+class Result(NamedTuple):
+    finished_at: int
+    run: str
+    trainer: Trainer
+    parameters: Floats
+
+
+class Waiting(NamedTuple):
+    """A run that starts when the owner has agreed to its partners."""
+
+    run: Run
+    trainer: Trainer | None
+    reported: str | None = None
+
+
+class TakingPart:
+    """One call of coppice.join."""
+
+    def __init__(self, log: Log, partner: Partner, trainer: Trainer, wanted: str | None, open_runs: bool) -> None:
+        self.log = log
+        self.partner = partner
+        self.trainer = trainer
+        self.wanted = wanted
+        self.open_runs = open_runs
+        self.sets = Sets(partner.directory)
+        self.questions = Questions(partner.name, self.sets)
+        self.runs = Runs(log)
+        self.listed: Keys = {}
+        self.invited: list[str] = []  # and not joined yet
+        self.waiting: list[Waiting] = []
+        self.agents: list[Agent] = []
+        self.tasks: Tasks = queue.Queue()
+        self.next_look = 0.0
+        self.result: Result | None = None
+        self.failure: BaseException | None = None  # ends the script, unless it gets a result
+        self.stays_for: set[str] = set()
+
+    def until_done(self) -> Arrays | None:
+        """Returns what the trainer makes of the model of the run that finished first."""
+        self.log.relay.patience = FOREVER
+        try:
+            self.questions.ask_first(self._await_partners)
+            print(f"Waiting for {f'run {self.wanted}' if self.wanted else 'a run'}.", flush=True)
+            self._work()
+        except (KeyboardInterrupt, Refused) as e:
+            if not self.result:
+                raise
+            print(e, flush=True)
+        finally:
+            self.log.relay.is_closed = True
+            self.questions.close()
+        for run in [waiting.run for waiting in self.waiting] + [agent.run for agent in self.agents]:
+            print(f"Run {run.id} is not finished: start this script again when it is to continue.", flush=True)
+        if not self.result:
+            assert self.failure
+            raise self.failure
+        print(f"You have the weights of run {self.result.run}.", flush=True)
+        return self.result.trainer.finish(self.result.parameters)
+
+    def _work(self) -> None:
+        while True:
+            if time.monotonic() >= self.next_look:
+                self._look()
+                if (self.result or self.failure) and not self._stays():
+                    return
+                self.next_look = time.monotonic() + LOOK_EVERY
+            with contextlib.suppress(queue.Empty):
+                self.tasks.get(timeout=0.25)()
+
+    def _await_partners(self) -> Keys:
+        """The set of the first start: that of a run which waits, or else the coalition when it is complete."""
+        told = ""
+        while True:
+            self._read()
+            for run, _, _ in self.waiting:
+                if run.is_private and run.id not in self.runs.finished and self._has_keepers(run):
+                    return run.partners
+            if not self.invited and (self.open_runs or len(self.listed) >= LEAST_PARTNERS):
+                return self.listed
+            missing = ", ".join(self.invited) or "further invitations"
+            if missing != told:
+                print(f"Waiting until everybody has joined. Still missing: {missing}.", flush=True)
+                told = missing
+            time.sleep(1)
+
+    def _read(self) -> None:
+        self.partner.vouch(self.log.relay)
+        for run in self.runs.read_on():
+            if run.id == self.wanted or (run.id not in self.runs.finished and self._is_named(run)):
+                self._consider(run)
+        self.listed, self.invited = listed_partners(self.log)
+
+    def _look(self) -> None:
+        self._read()
+        self.waiting = [still for waiting in self.waiting if (still := self._start_if_agreed(waiting))]
+        forget(self.partner, self.runs.finished)
+        needed = [waiting.run.partners for waiting in self.waiting if self._has_keepers(waiting.run)]
+        for agent in self.agents:
+            self._note_failure(agent)
+            if agent.keeper and (question := agent.keeper.question):
+                needed.append(question)
+        if not self.invited and len(self.listed) >= LEAST_PARTNERS and not self.sets.knows(self.listed):
+            needed.append(self.listed)
+        self.questions.need(needed)
+
+    # ---- The start of a run
+
+    def _is_named(self, run: Run) -> bool:
+        if run.is_private:
+            return self.partner.name in run.partners
+        trusted = run.definition["trustedKeys"]
+        return trusted is None or any(agent["agentId"] == self.partner.agent for agent in trusted)
+
+    def _consider(self, run: Run) -> None:
+        if not self._is_named(run):
+            raise Refused(f"Run {run.id} does not name {self.partner.name}: ask the operator for a run that does.")
+        trainer = self.trainer.fork()
+        barred = next(run_faults(run, self.partner, self.open_runs and self.wanted in (None, run.id)), None)
+        fault = barred or next(trainer_faults(run, trainer), None)
+        if not fault:
+            self.waiting.append(Waiting(run, trainer))
+            return
+        self._stay_away(run, [self.partner.agent], Refused(
+            f"You cannot take part in run {run.id}: {fault[0]}.", fault[1]))
+        if not barred and can_spare_an_agent(run):
+            self.waiting.append(Waiting(run, None))
+
+    def _start_if_agreed(self, waiting: Waiting) -> Waiting | None:
+        """Returns what still waits."""
+        run, trainer, reported = waiting
+        is_finished = run.id in self.runs.finished
+        if is_finished and run.id != self.wanted:
+            return None
+        needs_keeper = run.is_private and not is_finished
+        if needs_keeper and (absence := self.sets.absence(run.partners)):
+            if absence != reported:
+                self.partner.report(self.log, run, [self.partner.agent if trainer else self.partner.name], absence)
+                again = " You have said no; each start asks once more." if absence == "DECLINED" else ""
+                print(f"Run {run.id} waits for your yes to its partners.{again}", flush=True)
+            return Waiting(run, trainer, absence)
+        try:
+            keeper = Keeper(self.log, run, self.partner) if needs_keeper else None
+        except Refused as e:
+            self._stay_away(run, [self.partner.name], e)
+            return None
+        if not run.is_private:
+            print(f"Run {run.id} is open: everybody can read your updates.", flush=True)
+        self.agents.append(Agent(self.log, run, self.partner, keeper, trainer, self.tasks))
+        self.agents[-1].start(self._ended)
+        return None
+
+    def _stay_away(self, run: Run, who: list[str], why: Refused) -> None:
+        self.partner.report(self.log, run, who, why.reason)
+        print(why, flush=True)
+        if run.id == self.wanted:
+            self.failure = why
+
+    # ---- The end
+
+    def _ended(self, agent: Agent, why: BaseException | None) -> None:
+        run, fold, finished = agent.run, agent.follower.fold, agent.follower.finished
+        self.agents.remove(agent)
+        self.next_look = 0
+        self._note_failure(agent)
+        if why:
+            who = [] if finished else [self.partner.name if agent.keeper else self.partner.agent]
+            self._stay_away(run, who, why if isinstance(why, Refused) else Refused(
+                f"Run {run.id} cannot be followed ({why!r}): tell the operator."))
+            return
+        assert fold and finished
+        print(f"Run {run.id} is finished.", flush=True)
+        is_first = not self.result or (finished["finishedAt"], run.id) < self.result[:2]  # the same for all partners
+        if agent.work and is_first and self.wanted in (None, run.id):
+            self.result = Result(finished["finishedAt"], run.id, agent.work.trainer, fold.snapshot().active())
+
+    def _note_failure(self, agent: Agent) -> None:
+        if self.wanted in (None, agent.run.id):
+            self.failure = self.failure or agent.failure
+
+    def _stays(self) -> bool:
+        """Whether returning now would strand a run."""
+        needing = {agent.run.id for agent in self.agents if self._needs(agent)}
+        for run in sorted(needing - self.stays_for - self.runs.finished):
+            leave = f"return now, with the weights of run {self.result.run}" if self.result else "leave now"
+            print(f"Run {run} still needs you, so this script stays. Press Ctrl-C to {leave}.", flush=True)
+        self.stays_for = needing
+        return bool(needing)
+
+    def _needs(self, agent: Agent) -> bool:
+        run = agent.run
+        if run.id in self.runs.finished:
+            return bool(agent.work)  # its model is on the way
+        if self.runs.is_halted(run) or not self._has_keepers(run) or (agent.keeper and agent.keeper.question):
+            return False
+        return bool(agent.work) or (can_spare_an_agent(run) and run.id in self.runs.begun)
+
+    def _has_keepers(self, run: Run) -> bool:
+        """A private run can never continue once the operator has withdrawn one of its keepers."""
+        keepers = run.definition["privacy"]["keepers"] if run.is_private else []
+        return all(self.listed.get(name) == run.partners[name] for name in keepers)
+
+
+def can_spare_an_agent(run: Run) -> bool:
+    """Whether a keeper is of use without its agent."""
+    definition = run.definition
+    return bool(
+        run.is_private and definition["privacy"]["quorum"] < len(run.partners)
+        and definition["participation"]["quorum"] < len(definition["trustedKeys"]))
