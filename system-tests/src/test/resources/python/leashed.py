@@ -1,12 +1,11 @@
 """Runs a partner's script for a test, and ends with the test. It never sends its update of round HELD_ROUND."""
 
 import os
+import pathlib
 import runpy
 import sys
 import threading
 import time
-
-import torch
 
 import coppice.work
 
@@ -26,8 +25,11 @@ def held(log, run, key, statement, *update):
 
 
 threading.Thread(target=end_with_the_test, daemon=True).start()
-torch.set_num_threads(1)  # several partners share the machine
-torch.manual_seed(1)  # for the initial weights
+if "import torch" in pathlib.Path(sys.argv[1]).read_text():  # it takes seconds
+    import torch
+
+    torch.set_num_threads(1)  # several partners share the machine
+    torch.manual_seed(1)  # for the initial weights
 submit, coppice.work.submit = coppice.work.submit, held
 sys.argv = sys.argv[1:]
 runpy.run_path(sys.argv[0], run_name="__main__")

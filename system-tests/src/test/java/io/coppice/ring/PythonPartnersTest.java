@@ -4,29 +4,32 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 import static org.junit.jupiter.api.Assumptions.abort;
 
+import io.coppice.console.CommandRun;
 import io.coppice.console.join.PartnerHome;
-import io.coppice.console.join.TakingPart;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
 import io.coppice.run.model.RunModel;
+import io.coppice.run.relay.Invitation;
 import io.coppice.run.view.Verdict;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.RunAction;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
+import io.coppice.schemas.WholeFile;
 import io.coppice.testing.JavaProcess;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.ServerSocket;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +38,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -55,6 +58,7 @@ class PythonPartnersTest {
   private static final Path PYTHON = ROOT.resolve("python/.venv/bin/python");
   private static final Path SCRIPTS = Path.of("src/test/resources/python").toAbsolutePath();
   private static final Path TUMOURS = ROOT.resolve("python/examples/tumours.py");
+  private static final Path COUNTING = SCRIPTS.resolve("counting.py");
   private static final Path DIGITS = SCRIPTS.resolve("digits.py");
   private static final Path DIGITS_NETWORK = SCRIPTS.resolve("digits.onnx");
 
@@ -119,7 +123,7 @@ class PythonPartnersTest {
     assertThat(WeightsFile.read(directory.resolve("clinic-3/trained.npz")).parameters())
         .isEqualTo(pruned);
 
-    List<RoundEvaluated> figures = evaluations(log);
+    List<RoundEvaluated> figures = metrics(log, RoundEvaluated.class);
     assertThat(figures).extracting(RoundEvaluated::getRound).containsExactly(-1, 0, 2, 4);
     Verdict verdict = new Verdict(run, figures.getLast());
     assertThat(verdict.score()).isGreaterThan(0.8);
@@ -135,30 +139,140 @@ class PythonPartnersTest {
     return start("operator", TUMOURS, Map.of(), coalition.directory().toString(), "4");
   }
 
-  private static List<RoundEvaluated> evaluations(RunLog log) {
+  private static <T> List<T> metrics(RunLog log, Class<T> type) {
     log.readOn();
     return log.records(Topic.METRICS).stream()
         .map(record -> ((MetricEntry) record.value()).getEvent())
-        .filter(RoundEvaluated.class::isInstance)
-        .map(RoundEvaluated.class::cast)
+        .filter(type::isInstance)
+        .map(type::cast)
         .toList();
   }
 
   private Process clinic(int part, Map<String, String> environment) throws IOException {
     String name = "clinic-" + part;
+    return start(name, TUMOURS, environment, invitation(name), String.valueOf(part));
+  }
+
+  private String invitation(String name) throws IOException {
     Path invitation = directory.resolve(name + ".invitation");
     if (!Files.exists(invitation)) {
       coalition.invite(name).write(invitation);
     }
-    return start(name, TUMOURS, environment, invitation.toString(), String.valueOf(part));
+    return invitation.toString();
+  }
+
+  @Test
+  void runsAndPartnersComeAndGo() throws Exception {
+    assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
+    count(Map.of("HELD_ROUND", "0"), "a", "b", "c");
+    RunDefinition old = counting("old", 2, "rounds=9");
+    ring.await(old, "a round is open", log -> log.open().isPresent());
+    stoppedRunAndInvitationBlockNothing(old);
+    keeperStaysWithoutItsAgent();
+    runOfFormerPartnerBlocksNothing(old);
+  }
+
+  private void stoppedRunAndInvitationBlockNothing(RunDefinition old) throws Exception {
+    RunDefinition second = counting("second", 2, "rounds=2");
+    counting("unfit", 3);
+    ring.kafka().command(old.id(), RunAction.STOP, "", "");
+    invitation("d");
+    killAll();
+    count(Map.of("ANSWERS", ""), "a", "b", "c");
+    finish(second);
+    assertThat(output("a"))
+        .contains("cannot take part in run unfit", "Run old is not finished")
+        .endsWith("counted to 2\n");
+    ring.kafka().command("unfit", RunAction.FINISH, "", "");
+  }
+
+  /** The network of d does not fit. A sum without d is another set than that of the run. */
+  private void keeperStaysWithoutItsAgent() throws Exception {
+    count(Map.of("ANSWERS", "y\n"), "a", "b", "c");
+    Process keeper = start("d", COUNTING, Map.of(), invitation("d"), "3");
+    RunDefinition run =
+        counting(
+            "three-of-four",
+            2,
+            "rounds=1",
+            "privacy.quorum=3",
+            "agents.expected=3",
+            "agents.quorum=3");
+    awaitAbsence(run, "d", AbsenceReason.UNANSWERED);
+    assertThat(ring.log(run).closed()).isEmpty();
+    // As if 'coppice join' had answered in another terminal.
+    WholeFile.writeSecret(
+        directory.resolve("d/d/sets.txt"), Files.readAllBytes(directory.resolve("a/a/sets.txt")));
+    ring.await(run, "the run is complete", RunLog::isComplete);
+    kill(keeper);
+    finish(run);
+    assertThat(output("d")).contains("only as a keeper").doesNotContain("run old", "counted");
+  }
+
+  private void runOfFormerPartnerBlocksNothing(RunDefinition old) throws Exception {
+    coalition.partners().withdraw("c");
+    ring.kafka().command(old.id(), RunAction.RESUME, "", "");
+    RunDefinition brief = counting("brief", 2, "rounds=1");
+    RunDefinition longer = counting("longer", 2, "rounds=3");
+    RunDefinition mistake = counting("mistake", 2, "rounds=1");
+    ring.kafka().command(mistake.id(), RunAction.STOP, "", "");
+    Files.delete(directory.resolve("b/b/keeper/old.keys"));
+    count(Map.of("ANSWERS", "n\n"), "a");
+    count(Map.of("ANSWERS", "y\n"), "b", "d");
+    awaitAbsence(old, "b", AbsenceReason.KEYS);
+    awaitAbsence(brief, "a-agent", AbsenceReason.DECLINED);
+    assertThat(ring.log(brief).joins()).noneMatch(joined -> joined.getAgentId().startsWith("a"));
+    ring.await(
+        "b and d have agreed",
+        () -> Stream.of("b", "d").allMatch(name -> output(name).contains("part in run mistake")));
+    ring.kafka().command(mistake.id(), RunAction.FINISH, "", "");
+    ring.await("d expects no model", () -> output("d").contains("so it has no model"));
+    killAll();
+    count(Map.of("ANSWERS", "y\n"), "a", "b");
+    start("d", COUNTING, Map.of(), invitation("d"), "2", "longer");
+    finish(brief);
+    finish(longer);
+    assertThat(output("a")).containsPattern("(brief.\ncounted to 1|longer.\ncounted to 3)\n$");
+    assertThat(output("d")).endsWith("counted to 3\n");
+    assertThat(output("a")).containsOnlyOnce("Run second is finished");
+    assertThat(directory.resolve("d/d/keeper")).isEmptyDirectory();
+    ring.kafka().command(old.id(), RunAction.FINISH, "", "");
+  }
+
+  private void count(Map<String, String> environment, String... partners) throws IOException {
+    for (String name : partners) {
+      start(name, COUNTING, environment, invitation(name), "2");
+    }
+  }
+
+  private RunDefinition counting(String id, int weights, String... settings) throws Exception {
+    Stream<String> all = Stream.concat(Stream.of("pruning.policy=none"), Stream.of(settings));
+    return define(id, "operator/" + weights + ".npz", all.toArray(String[]::new));
+  }
+
+  private void awaitAbsence(RunDefinition run, String who, AbsenceReason why) {
+    ring.await(
+        run,
+        who + " says " + why,
+        log ->
+            metrics(log, AgentAbsent.class).stream()
+                .anyMatch(absent -> absent.getAgentId().equals(who) && absent.getReason() == why));
+  }
+
+  private void killAll() throws InterruptedException {
+    for (Process script : List.copyOf(scripts)) {
+      kill(script);
+    }
   }
 
   @Test
   void pythonAndJavaBelongToOneCoalition() throws Exception {
+    invitation("east");
     digits("north", 1);
     digits("west", 2);
     PartnerHome home = new PartnerHome("east", Files.createDirectory(directory.resolve("east")));
-    Log way = home.connect(coalition.invite("east"), Optional.empty());
+    Invitation invited = Invitation.read(Path.of(invitation("east")));
+    home.connect(invited, home.member(invited, Optional.empty()));
     RunDefinition run =
         define(
             "mixed",
@@ -166,14 +280,18 @@ class PythonPartnersTest {
             "rounds=3",
             "pruning.reconfigure-every=2",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
-    Map<String, ByteBuffer> partners = new TreeMap<>();
-    coalition
-        .partners()
-        .all()
-        .forEach(p -> partners.put(p.name(), p.agent().orElseThrow().getPublicKey()));
-    home.know(partners);
-    home.remember(PartnerHome.ANY_NETWORK, true);
-    try (TakingPart _ = new TakingPart(home, way, ring.share("east-0"))) {
+    // Java must understand the answers that Python has written.
+    ring.await("north has answered", () -> output("north").contains("takes part"));
+    for (String file : List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK)) {
+      Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
+    }
+    List<String> join =
+        List.of(
+            "join",
+            invitation("east"),
+            "--dir=" + home.directory(),
+            "--data=" + ROOT.resolve("data/mnist"));
+    try (JavaProcess _ = Programs.coppice(directory, join).start()) {
       RunLog log = finish(run);
       assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
       assertThat(log.closed()).allMatch(closed -> closed.getVoided() == 0);
@@ -181,9 +299,7 @@ class PythonPartnersTest {
   }
 
   private void digits(String partner, int tenth) throws IOException {
-    Path invitation = directory.resolve(partner + ".invitation");
-    coalition.invite(partner).write(invitation);
-    start(partner, DIGITS, Map.of(), invitation.toString(), String.valueOf(tenth));
+    start(partner, DIGITS, Map.of(), invitation(partner), String.valueOf(tenth));
   }
 
   @Test
@@ -268,8 +384,8 @@ class PythonPartnersTest {
                 "--set=pruning.initial=false",
                 "--set=evaluation.every=2"));
     List.of(settings).forEach(setting -> command.add("--set=" + setting));
-    JavaProcess operator = Programs.coppice(directory, command).start();
-    assertThat(operator.awaitExit()).as(operator.output()).isZero();
+    CommandRun operator = CommandRun.of(command.toArray(String[]::new));
+    assertThat(operator.exitCode()).as(operator.err()).isZero();
     return ring.kafka().find(Optional.of(id)).orElseThrow();
   }
 
@@ -278,7 +394,8 @@ class PythonPartnersTest {
     try {
       RunLog log = ring.finish(run);
       for (Process script : scripts) {
-        assertThat(script.waitFor()).isZero();
+        assertThat(script.waitFor(1, TimeUnit.MINUTES)).as("the script ends").isTrue();
+        assertThat(script.exitValue()).isZero();
       }
       return log;
     } catch (AssertionError e) {
@@ -307,7 +424,7 @@ class PythonPartnersTest {
     builder.environment().putAll(environment);
     Process process = builder.start();
     try (OutputStream answers = process.getOutputStream()) {
-      answers.write(ANSWERS.getBytes(StandardCharsets.UTF_8));
+      answers.write(environment.getOrDefault("ANSWERS", ANSWERS).getBytes(StandardCharsets.UTF_8));
     }
     scripts.add(process);
     return process;
