@@ -52,9 +52,9 @@ final class NextRun {
     Optional<EarlierRound> taken = id.flatMap(_ -> log.find(id)).flatMap(Continuation::from);
     RunView view = Continuation.find(from, all, taken.map(EarlierRound::getRun));
     earlier = view.run();
-if (view.isArchived() && taken.isEmpty()) {
-throw UserError.failed("Run %s is archived: continue from another one.", earlier.id());
-}
+    if (view.isArchived() && taken.isEmpty()) {
+      throw UserError.failed("Run %s is archived: continue from another one.", earlier.id());
+    }
     round =
         taken
             .flatMap(same -> view.round(same.getRound()))
@@ -75,10 +75,10 @@ throw UserError.failed("Run %s is archived: continue from another one.", earlier
   }
 
   String earlierId() {
-return earlier.id();
-}
+    return earlier.id();
+  }
 
-/** After tumours-1 comes tumours-2. Date and time would collide if cron starts two series. */
+  /** After tumours-1 comes tumours-2. Date and time would collide if cron starts two series. */
   String id() {
     String stem =
         earlier.id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
@@ -104,7 +104,11 @@ return earlier.id();
     return explained(
         () ->
             Continuation.network(
-                Continuation.settings(draft, earlier, inCoalition), earlier, link, trained.mask(), found));
+                Continuation.settings(draft, earlier, inCoalition),
+                earlier,
+                link,
+                trained.mask(),
+                found));
   }
 
   /** Returns the classes that the model does not know. Their samples count as mistakes. */

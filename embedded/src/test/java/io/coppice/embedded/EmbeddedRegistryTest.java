@@ -107,7 +107,7 @@ class EmbeddedRegistryTest {
     assertThat(first.path("subject").asText()).isEqualTo("coppice.internal.ticks-value");
     assertThat(new Schema.Parser().parse(first.path("schema").asText())).isEqualTo(Tick.SCHEMA$);
     int latest = get(ticks + "/latest").path("id").asInt();
-assertThat(ReleasedSchemas.byId().get(latest).getName()).isEqualTo("Tick");
+    assertThat(ReleasedSchemas.byId().get(latest).getName()).isEqualTo("Tick");
     assertThat(get(ticks + "/99").path("error_code").asInt()).isEqualTo(40402);
     assertThat(get("/subjects/mine-value/versions").path("error_code").asInt()).isEqualTo(40401);
     assertThat(get("/nowhere").path("error_code").asInt()).isEqualTo(404);

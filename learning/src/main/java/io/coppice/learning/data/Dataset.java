@@ -526,8 +526,8 @@ public final class Dataset {
   public long content(int sample, List<String> columns) {
     if (pixels instanceof TableSamples rows) {
       return rows.content(at(sample), columns.stream().map(rows.table()::column).toList());
-}
-return people.content(at(sample)) + className(sample).hashCode();
+    }
+    return people.content(at(sample)) + className(sample).hashCode();
   }
 
   private int at(int index) {

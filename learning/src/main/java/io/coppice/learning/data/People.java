@@ -98,10 +98,10 @@ final class People {
   }
 
   long content(int sample) {
-return content.applyAsLong(sample);
-}
+    return content.applyAsLong(sample);
+  }
 
-long person(int sample) {
+  long person(int sample) {
     return person.isPresent() ? name(person.get(), sample) : content.applyAsLong(sample);
   }
 

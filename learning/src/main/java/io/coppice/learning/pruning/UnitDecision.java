@@ -97,7 +97,9 @@ public final class UnitDecision {
       double[] costs,
       int[] steps,
       double maxDecrease,
-      double bound, double enough) { return new UnitDecision(units, costs, active)
+      double bound,
+      double enough) {
+    return new UnitDecision(units, costs, active)
         .decide(active, importance, steps, maxDecrease, bound, enough);
   }
 
@@ -107,7 +109,13 @@ public final class UnitDecision {
   }
 
   private Result decide(
-      BitSet active, double[] importance, int[] steps, double maxDecrease, double bound, double enough) { List<Queue> queues = new ArrayList<>();
+      BitSet active,
+      double[] importance,
+      int[] steps,
+      double maxDecrease,
+      double bound,
+      double enough) {
+    List<Queue> queues = new ArrayList<>();
     for (int g = 0; g < steps.length; g++) {
       Units.Group group = units.groups().get(g);
       if (!group.fixed()) {

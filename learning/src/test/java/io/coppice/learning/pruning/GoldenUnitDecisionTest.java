@@ -1,6 +1,5 @@
 package io.coppice.learning.pruning;
 
-import org.junit.jupiter.params.provider.CsvSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -14,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares decisions with those of a plain reference (resources/unit-decision-cases). */
@@ -26,22 +26,32 @@ class GoldenUnitDecisionTest {
   private final Map<String, JsonNode> layers = new HashMap<>();
 
   @ParameterizedTest
-@CsvSource({"0, 104", "204, 203"})
-void savingsBeyondWhatIsEnoughDoNotCount(double enough, double left) {
-int[] dear = builder.weights("dear", builder.input(100), 2, 1, false, true);
-int[] cheap = builder.weights("cheap", dear, 2, 1, false, true);
-builder.fix(builder.weights("last", cheap, 1, 1, false, true));
-Units units = builder.build();
-BitSet all = new BitSet(); all.set(0, units.count());
-double[] importance = new double[units.count()];
-Arrays.setAll(importance, unit -> unit < cheap[0] ? 5 : 1);
+  @CsvSource({"0, 104", "204, 203"})
+  void savingsBeyondWhatIsEnoughDoNotCount(double enough, double left) {
+    int[] dear = builder.weights("dear", builder.input(100), 2, 1, false, true);
+    int[] cheap = builder.weights("cheap", dear, 2, 1, false, true);
+    builder.fix(builder.weights("last", cheap, 1, 1, false, true));
+    Units units = builder.build();
+    BitSet all = new BitSet();
+    all.set(0, units.count());
+    double[] importance = new double[units.count()];
+    Arrays.setAll(importance, unit -> unit < cheap[0] ? 5 : 1);
 
-var result = UnitDecision.decide(units, all, importance, new double[] {1, 1, 1}, new int[] {1, 1, 1, 1}, 0.5, 204, enough);
+    var result =
+        UnitDecision.decide(
+            units,
+            all,
+            importance,
+            new double[] {1, 1, 1},
+            new int[] {1, 1, 1, 1},
+            0.5,
+            204,
+            enough);
 
-assertThat(result.cost()).isEqualTo(left);
-}
+    assertThat(result.cost()).isEqualTo(left);
+  }
 
-@ParameterizedTest
+  @ParameterizedTest
   @ValueSource(
       strings = {"u1_chain", "u2_residual", "u3_depthwise_ties", "u4_second_decision", "u5_fixed"})
   void theSameUnitsStay(String name) throws Exception {
@@ -75,7 +85,8 @@ assertThat(result.cost()).isEqualTo(left);
             costs,
             JSON.convertValue(json.get("steps"), int[].class),
             json.get("max_decrease").doubleValue(),
-            json.get("bound").doubleValue() * UnitDecision.cost(units, all, costs), 0);
+            json.get("bound").doubleValue() * UnitDecision.cost(units, all, costs),
+            0);
 
     assertThat(units.groups()).hasSize(expected.get("groups").size());
     for (int g = 0; g < units.groups().size(); g++) {

@@ -209,7 +209,7 @@ class LiveRunsTest {
     ledger(new ContributorsNamed(0, CloseReason.DEADLINE, three, late));
     JsonNode all = changes("");
     assertThat(all.at("/runs/0/open/missing")).isEmpty();
-assertThat(all.at("/runs/0/open/unblinding").asBoolean()).isTrue();
+    assertThat(all.at("/runs/0/open/unblinding").asBoolean()).isTrue();
     assertThat(all.at("/runs/0/missing/agent-3").asText())
         .isEqualTo("has been silent since round 0");
     assertThat(all.at("/details/run/rounds/0/fates").asText()).isEqualTo("aaas");

@@ -1,8 +1,8 @@
 package io.coppice.run.draft;
 
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.model.Mask;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
@@ -168,8 +168,8 @@ public final class Continuation {
   /** Other policies than units would prune further in every run, so their masks stay fixed. */
   private static String policy(RunDraft draft, TrainingRun earlier) {
     boolean cuts = draft.text(COST).isPresent() || isCut(earlier);
-String usual = cuts ? UnitPruning.NAME : RunDefinition.CONVENTIONAL;
-return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
+    String usual = cuts ? UnitPruning.NAME : RunDefinition.CONVENTIONAL;
+    return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
   }
 
   private static boolean hasDensity(RunDraft draft) {
@@ -204,22 +204,26 @@ return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
             .orValue(
                 "model.file",
                 ContinuedModel.toLog(earlier, from, outputs, layout -> new float[layout.size()]));
-boolean cutsAgain = isCut(earlier.definition()) && policy(draft, earlier.definition()).equals(UnitPruning.NAME);
-return cutsAgain ? next.orValue(COST, targetCost(earlier, mask, outputs)) : next;
-}
+    boolean cutsAgain =
+        isCut(earlier.definition()) && policy(draft, earlier.definition()).equals(UnitPruning.NAME);
+    return cutsAgain ? next.orValue(COST, targetCost(earlier, mask, outputs)) : next;
+  }
 
-private static boolean isCut(TrainingRun run) { return run.getPruning().getPolicy().equals(UnitPruning.NAME); }
+  private static boolean isCut(TrainingRun run) {
+    return run.getPruning().getPolicy().equals(UnitPruning.NAME);
+  }
 
-/**
- * The cost that the first run of a series has reached. Later ones keep their target: each cut ends
- * a little below it, so the model would shrink forever.
- */
-private static double targetCost(RunDefinition earlier, Mask mask, int classes) {
-Architecture network = earlier.architecture();
-Architecture wider = ContinuedModel.network(earlier, classes).orElseThrow();
-double full = UnitPruning.cost(network, Mask.full(network.layout()));
-double reached = from(earlier).isEmpty() ? Math.nextUp(UnitPruning.cost(network, mask) / full) : 1;
-double share = Math.min(reached, earlier.definition().getPruning().getTargetCost());
-return share * (full / UnitPruning.cost(wider, Mask.full(wider.layout())));
-}
+  /**
+   * The cost that the first run of a series has reached. Later ones keep their target: each cut
+   * ends a little below it, so the model would shrink forever.
+   */
+  private static double targetCost(RunDefinition earlier, Mask mask, int classes) {
+    Architecture network = earlier.architecture();
+    Architecture wider = ContinuedModel.network(earlier, classes).orElseThrow();
+    double full = UnitPruning.cost(network, Mask.full(network.layout()));
+    double reached =
+        from(earlier).isEmpty() ? Math.nextUp(UnitPruning.cost(network, mask) / full) : 1;
+    double share = Math.min(reached, earlier.definition().getPruning().getTargetCost());
+    return share * (full / UnitPruning.cost(wider, Mask.full(wider.layout())));
+  }
 }

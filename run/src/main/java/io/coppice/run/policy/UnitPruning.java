@@ -1,6 +1,5 @@
 package io.coppice.run.policy;
 
-import io.coppice.schemas.ModelDefinition;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.learning.model.Mask;
@@ -15,6 +14,7 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
 import java.util.List;
@@ -111,9 +111,10 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   /** The cost of a network with the units that a mask leaves. */
- public static double cost(Architecture network, Mask mask) {
+  public static double cost(Architecture network, Mask mask) {
     Units units = Units.of(network.stack());
-    BitSet active = new UnitMasks(units, network.layout()).active(mask); return UnitDecision.cost(units, active, costs(network.stack(), units));
+    BitSet active = new UnitMasks(units, network.layout()).active(mask);
+    return UnitDecision.cost(units, active, costs(network.stack(), units));
   }
 
   private static double[] costs(LayerStack stack, Units units) {
@@ -139,7 +140,9 @@ public final class UnitPruning implements MaskPolicy {
       this.masks = new UnitMasks(units, run.layout());
       this.costs = costs(stack, units);
       this.steps = units.groups().stream().mapToInt(Cut::step).toArray();
-      BitSet all = new BitSet(); all.set(0, units.count()); this.fullCost = UnitDecision.cost(units, all, costs);
+      BitSet all = new BitSet();
+      all.set(0, units.count());
+      this.fullCost = UnitDecision.cost(units, all, costs);
     }
 
     /** Of a weight. Masks cannot change the cost of other layers. */
@@ -169,8 +172,9 @@ public final class UnitPruning implements MaskPolicy {
       double target = run.definition().getPruning().getTargetCost();
       double bound = StrictMath.pow(target, (double) decisions / DECISIONS);
       // A small model would lose a third of its size with one channel too many.
-ModelDefinition model = run.definition().getModel(); boolean continues = model != null && model.getFrom() != null;
-UnitDecision.Result result =
+      ModelDefinition model = run.definition().getModel();
+      boolean continues = model != null && model.getFrom() != null;
+      UnitDecision.Result result =
           UnitDecision.decide(
               units,
               masks.active(round.mask()),
@@ -178,7 +182,8 @@ UnitDecision.Result result =
               costs,
               steps,
               MAX_DECREASE,
-              bound * fullCost, continues ? target * fullCost : 0);
+              bound * fullCost,
+              continues ? target * fullCost : 0);
       return Decision.of(masks.mask(result.active()), result.reachesBound() ? "bound" : "exhausted")
           .with(
               Map.of(

@@ -54,7 +54,8 @@ class ContinuationTest {
 
   private TrainingRun next(String settings, String... classes) {
     RunDraft draft = Continuation.settings(draft(settings), run, false);
-    TrainingRun next = Continuation.network(draft, run, FROM, mask, List.of(classes)).complete().build();
+    TrainingRun next =
+        Continuation.network(draft, run, FROM, mask, List.of(classes)).complete().build();
     parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
     next.setModel(
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
@@ -129,7 +130,8 @@ class ContinuationTest {
   }
 
   private double targetCost() {
-    return run.definition().getPruning().getTargetCost() * UnitPruning.cost(run.architecture(), Mask.full(run.layout()));
+    return run.definition().getPruning().getTargetCost()
+        * UnitPruning.cost(run.architecture(), Mask.full(run.layout()));
   }
 
   /**

@@ -146,7 +146,7 @@ class RunStateTest {
   @Test
   void anEarlyEndAbandonsTheOpenRound() {
     start("a", "b");
-    
+
     close("a", "b");
     open();
     endEarly();

@@ -1,49 +1,55 @@
 package io.coppice.run.model;
 
-import io.coppice.learning.data.Dataset;
-import io.coppice.schemas.TrainingRun;
-import io.coppice.learning.data.DataSpec;
-import java.util.stream.IntStream;
-import java.nio.ByteBuffer;
-import io.coppice.run.draft.RunDraft;
-import io.coppice.learning.data.BatchSequence;
-import io.coppice.run.policy.RoundOutcome;
-import io.coppice.learning.training.Evaluator;
-import java.util.Optional;
-import io.coppice.learning.data.Partitioners;
-import io.coppice.run.policy.Decider;
-import java.util.function.UnaryOperator;
-import io.coppice.run.draft.Continuation;
-import io.coppice.learning.data.Datasets;
-import io.coppice.schemas.EarlierRound;
-import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.InitialMask;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
-import java.util.stream.Stream;
-import java.nio.file.Path;
-import io.coppice.learning.training.LocalTrainer;
-import io.coppice.learning.model.Mask;
-import org.junit.jupiter.api.Test;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.policy.UnitPruning;
 import static org.assertj.core.api.Assertions.assertThat;
 
-/** Measures what new units are worth, for docs/series.md. Trains as agents do, but without a log. */
+import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Partitioners;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.LocalTrainer;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.InitialMask;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.RoundOutcome;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.TrainingRun;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+
+/**
+ * Measures what new units are worth, for docs/series.md. Trains as agents do, but without a log.
+ */
 @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
 class AdaptationTest {
 
   private static final int AGENTS = 5;
   private static final int SEEDS = 4;
   private static final int SIDE = 28;
-  private static final String SETTINGS = System.getProperty("coppice.settings", "model.input=1x14x14,training.local-steps=5");
+  private static final String SETTINGS =
+      System.getProperty("coppice.settings", "model.input=1x14x14,training.local-steps=5");
 
   private record Trained(RunDefinition run, RunModel model, double accuracy, double cost) {}
 
-  private final Datasets.Parts mnist = Datasets.parts(Path.of("..", "data", "mnist"), Optional.empty());
+  private final Datasets.Parts mnist =
+      Datasets.parts(Path.of("..", "data", "mnist"), Optional.empty());
 
   @Test
   void threeClassesBecomeTen() {
-    UnaryOperator<Dataset> three = all -> all.subset(IntStream.range(0, all.size()).filter(i -> all.label(i) < 3).toArray());
+    UnaryOperator<Dataset> three =
+        all -> all.subset(IntStream.range(0, all.size()).filter(i -> all.label(i) < 3).toArray());
     assertThat(gain(3, three, all -> all)).isGreaterThanOrEqualTo(0.05);
   }
 
@@ -59,24 +65,37 @@ class AdaptationTest {
     for (int month = 1; month <= 12; month++) {
       int degrees = 15 * month;
       last = next(last, "units", all -> turned(all, degrees));
-      System.out.printf("month %d: accuracy %.4f, cost %.2f%n", month, last.accuracy, last.cost / first.cost);
+      System.out.printf(
+          "month %d: accuracy %.4f, cost %.2f%n", month, last.accuracy, last.cost / first.cost);
       assertThat(last.cost).isLessThanOrEqualTo(first.cost);
     }
     assertThat(last.accuracy).isGreaterThan(first.accuracy - 0.01);
   }
 
   private double gain(int classes, UnaryOperator<Dataset> before, UnaryOperator<Dataset> after) {
-    return IntStream.range(0, SEEDS).parallel().mapToDouble(seed -> {
-      Trained first = first(seed, classes, before);
-      Trained fixed = next(first, "none", after);
-      Trained grown = next(first, "units", after);
-      System.out.printf("seed %d: %.4f without new units, %.4f with them at %.2f of the cost%n", seed, fixed.accuracy, grown.accuracy, grown.cost / fixed.cost);
-      return grown.accuracy - fixed.accuracy;
-    }).average().orElseThrow();
+    return IntStream.range(0, SEEDS)
+        .parallel()
+        .mapToDouble(
+            seed -> {
+              Trained first = first(seed, classes, before);
+              Trained fixed = next(first, "none", after);
+              Trained grown = next(first, "units", after);
+              System.out.printf(
+                  "seed %d: %.4f without new units, %.4f with them at %.2f of the cost%n",
+                  seed, fixed.accuracy, grown.accuracy, grown.cost / fixed.cost);
+              return grown.accuracy - fixed.accuracy;
+            })
+        .average()
+        .orElseThrow();
   }
 
   private Trained first(int seed, int classes, UnaryOperator<Dataset> world) {
-    RunDraft draft = new RunDraft().set("rounds=60").set("pruning.policy=units").set("seed=" + seed).set("model.classes=" + classes);
+    RunDraft draft =
+        new RunDraft()
+            .set("rounds=60")
+            .set("pruning.policy=units")
+            .set("seed=" + seed)
+            .set("model.classes=" + classes);
     Stream.of(SETTINGS.split(",")).forEach(draft::set);
     RunDefinition run = RunDefinition.of(draft.complete().build(), 0);
     return train(run, run.initialParameters(), world);
@@ -84,8 +103,14 @@ class AdaptationTest {
 
   private Trained next(Trained earlier, String policy, UnaryOperator<Dataset> world) {
     EarlierRound from = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
-    RunDraft draft = Continuation.settings(new RunDraft().set("rounds=40").set("pruning.policy=" + policy), earlier.run, false);
-    TrainingRun run = Continuation.network(draft, earlier.run, from, earlier.model.mask(), DataSpec.numbered(10).classes()).complete().build();
+    RunDraft draft =
+        Continuation.settings(
+            new RunDraft().set("rounds=40").set("pruning.policy=" + policy), earlier.run, false);
+    TrainingRun run =
+        Continuation.network(
+                draft, earlier.run, from, earlier.model.mask(), DataSpec.numbered(10).classes())
+            .complete()
+            .build();
     float[] parameters = ContinuedModel.parameters(earlier.run, earlier.model, run);
     run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> parameters));
     return train(RunDefinition.of(run, 0), parameters, world);
@@ -105,8 +130,20 @@ class AdaptationTest {
       for (int round = 0; round <= run.lastRound(); round++) {
         float[] mean = new float[mask.activeParameters()];
         for (int agent = 0; agent < AGENTS; agent++) {
-          int[] samples = new BatchSequence(parts[agent].length, seed, "agent-" + agent).indices(round, steps, batch);
-          float[] delta = trainer.train(data.subset(parts[agent]), samples, steps, parameters, mask, run.learningRate(round), null).activeDelta();
+          int[] samples =
+              new BatchSequence(parts[agent].length, seed, "agent-" + agent)
+                  .indices(round, steps, batch);
+          float[] delta =
+              trainer
+                  .train(
+                      data.subset(parts[agent]),
+                      samples,
+                      steps,
+                      parameters,
+                      mask,
+                      run.learningRate(round),
+                      null)
+                  .activeDelta();
           IntStream.range(0, mean.length).forEach(i -> mean[i] += delta[i] / AGENTS);
         }
         float[] before = parameters.clone();
@@ -115,24 +152,49 @@ class AdaptationTest {
         mask.scatterAdd(optimiser.step(mean), parameters);
         mask.scatterAdd(mean, delta);
         if (run.newMaskAfter(round)) {
-          mask = decider.decide(new RoundOutcome(run, run.cost(), round, mask, before, delta, parameters, null, Optional.empty())).mask();
+          mask =
+              decider
+                  .decide(
+                      new RoundOutcome(
+                          run,
+                          run.cost(),
+                          round,
+                          mask,
+                          before,
+                          delta,
+                          parameters,
+                          null,
+                          Optional.empty()))
+                  .mask();
         }
       }
-      double accuracy = evaluator.evaluate(parameters, mask, shrunk(world.apply(mnist.test()), run)).accuracy();
-      return new Trained(run, new RunModel(0, null, mask, parameters), accuracy, UnitPruning.cost(run.architecture(), mask));
+      double accuracy =
+          evaluator.evaluate(parameters, mask, shrunk(world.apply(mnist.test()), run)).accuracy();
+      return new Trained(
+          run,
+          new RunModel(0, null, mask, parameters),
+          accuracy,
+          UnitPruning.cost(run.architecture(), mask));
     }
   }
 
   /** As large as the run takes them. */
-private static Dataset shrunk(Dataset data, RunDefinition run) {
-int side = run.architecture().width(); int factor = SIDE / side;
-float[][] images = new float[data.size()][side * side]; float[] image = new float[SIDE * SIDE];
-for (int s = 0; s < images.length; s++) { data.copyImage(s, image, 0);
-for (int i = 0; i < image.length; i++) { images[s][i / SIDE / factor * side + i % SIDE / factor] += image[i] / factor / factor; } }
-int[] labels = IntStream.range(0, data.size()).map(data::label).toArray();
-return run.fit(Dataset.ofFloats(new Dataset.Shape(1, side, side, 10), images, labels)); }
+  private static Dataset shrunk(Dataset data, RunDefinition run) {
+    int side = run.architecture().width();
+    int factor = SIDE / side;
+    float[][] images = new float[data.size()][side * side];
+    float[] image = new float[SIDE * SIDE];
+    for (int s = 0; s < images.length; s++) {
+      data.copyImage(s, image, 0);
+      for (int i = 0; i < image.length; i++) {
+        images[s][i / SIDE / factor * side + i % SIDE / factor] += image[i] / factor / factor;
+      }
+    }
+    int[] labels = IntStream.range(0, data.size()).map(data::label).toArray();
+    return run.fit(Dataset.ofFloats(new Dataset.Shape(1, side, side, 10), images, labels));
+  }
 
-private static Dataset turned(Dataset data, int degrees) {
+  private static Dataset turned(Dataset data, int degrees) {
     float[][] images = new float[data.size()][SIDE * SIDE];
     float[] image = new float[SIDE * SIDE];
     double middle = (SIDE - 1) / 2.0;
@@ -148,6 +210,7 @@ private static Dataset turned(Dataset data, int degrees) {
         images[s][i] = image[row * SIDE + column];
       }
     }
-    return Dataset.ofFloats(data.shape(), images, IntStream.range(0, data.size()).map(data::label).toArray());
+    return Dataset.ofFloats(
+        data.shape(), images, IntStream.range(0, data.size()).map(data::label).toArray());
   }
 }
