@@ -1,13 +1,12 @@
 package io.coppice.console;
 
-import io.coppice.run.ImportedNetwork;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.Split;
 import io.coppice.relay.Coalition;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
@@ -23,7 +22,6 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import io.coppice.service.TopicOptions;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -84,14 +82,18 @@ final class RunStartCommand extends Subcommand {
     if (runId != null) {
       draft.option("--run", "run", runId);
     }
-    if (coalition.isPresent() && !dryRun) {
+    if (coalition.isPresent() && !dryRun && !coalition.get().partners().all().isEmpty()) {
       CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
     }
     NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
     if (next != null && data == null) { // a cron job names no file
-data = coalition.flatMap(own -> own.testData(next.earlierId())).filter(Files::exists).orElse(null);
-}
-if (next != null) {
+      data =
+          coalition
+              .flatMap(own -> own.testData(next.earlierId()))
+              .filter(Files::exists)
+              .orElse(null);
+    }
+    if (next != null) {
       draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
     }
     if (coalition.isPresent()) {
@@ -121,16 +123,28 @@ if (next != null) {
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
     Log log = Log.of(cluster.config());
-    if (coalition.isPresent() && data != null && ImportedNetwork.isComputable(run) && log.find(Optional.of(run.getRunId())).isEmpty()) {
-coalition.get().testOn(run.getRunId(), data);
-out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data);
-} else {
+    if (coalition.isPresent()
+        && data != null
+        && ImportedNetwork.isComputable(run)
+        && log.find(Optional.of(run.getRunId())).isEmpty()) {
+      coalition.get().testOn(run.getRunId(), data);
+      out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data);
+    }
+    try (StopSignal stop = new StopSignal()) {
+      RunDefinition defined = define(log, weights, run);
+      if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
+        out.printf(
+            "The run is finished. To get its model:%n  coppice model export %s --out"
+                + " model.onnx%s%n",
+            defined.id(), cluster.given());
+      } else if (watch) {
+        out.println();
+        RunWatchCommand.watch(log, defined, stop, cluster.given(), out);
+      } else {
         out.printf("%nTo watch it:%n  coppice run watch %s%s%n", defined.id(), cluster.given());
       }
     }
   }
-
-  
 
   /** Adds settings that follow from the operator's own data, which may be that of one partner. */
   private RunDraft suit(RunDraft draft) {

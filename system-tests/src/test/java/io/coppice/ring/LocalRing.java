@@ -1,6 +1,5 @@
 package io.coppice.ring;
 
-import io.coppice.run.privacy.Consent;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -17,6 +16,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.pruning.PruningService;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;

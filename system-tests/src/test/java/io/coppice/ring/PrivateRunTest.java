@@ -81,7 +81,7 @@ class PrivateRunTest {
     AgentRunner agent = ring.startAgent(run, "agent-0", AgentKey.inMemory(ring.keys("agent-0")));
     ring.await("the agent refuses", () -> agent.fault().isPresent());
     assertThat(agent.fault().orElseThrow())
-        .matches("The run can use only \\d samples; in a private run there must be at least 50.*");
+        .matches("The run can use only \\d samples of different people; .* at least 50.*");
   }
 
   private RunDefinition small(String id, int rounds, int quorum, String... agents)

@@ -264,7 +264,9 @@ public final class OnnxNetwork {
    */
   public Architecture withClasses(int classes) {
     LayerSpec.Parameterised last = stack.parameterised().getLast().layer();
-    checkArgument(last instanceof LayerSpec.Weighted && !binary, "its last layer cannot grow");
+    boolean hasRows =
+        stack.layout().tensors().getLast().shape().getFirst() == stack.output().size();
+    checkArgument(last instanceof LayerSpec.Weighted && hasRows, "its last layer cannot grow");
     ParameterLayout.Builder wider = ParameterLayout.builder();
     for (ParameterTensor tensor : stack.layout().tensors()) {
       List<Integer> shape = new ArrayList<>(tensor.shape());

@@ -117,7 +117,7 @@ class CompactModelTest {
                 > Mask.ofNonZero(model.layout(), marked).kept())
         .isEqualTo(wasCut);
     assertThat(logits(with(grown, network, model, model.mask()))).isEqualTo(logits(model));
-    if (network.onnx() != null && !OnnxNetwork.of(network.onnx()).isBinary()) {
+    if (network.onnx() != null && model.layout().tensors().getLast().shape().getFirst() > 1) {
       Architecture wider = OnnxNetwork.of(network.onnx()).withClasses(network.classes() + 2);
       float[] more = Growth.withClasses(marked, model.layout(), wider.layout());
       float[] answers = logits(with(more, wider, model, Mask.full(wider.layout())));
