@@ -9,16 +9,12 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice data}: checks training data. */
 @Command(name = "data", mixinStandardHelpOptions = true, subcommands = DataCommand.Check.class)
@@ -28,7 +24,7 @@ final class DataCommand {
 
   /** {@code coppice data check}. */
   @Command(name = "check", mixinStandardHelpOptions = true, sortOptions = false)
-  static final class Check implements Callable<Integer> {
+  static final class Check extends Subcommand {
 
     @Parameters(index = "0", paramLabel = "PATH")
     private Path path;
@@ -42,19 +38,14 @@ final class DataCommand {
     @Option(names = "--label", paramLabel = "COLUMN")
     private String label;
 
-    @Spec private CommandSpec spec;
-
     @Override
-    public Integer call() {
-      PrintWriter out = spec.commandLine().getOut();
+    void execute() {
+
       Optional<String> chosen = Optional.ofNullable(label);
       try {
         if (definition) {
           DataReport.printDefinition(
-              path,
-              Datasets.open(path, Split.TRAIN, chosen).labelled(),
-              out,
-              spec.commandLine().getErr());
+              path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out, err);
         } else if (file == null) {
           new DataReport(path, chosen, out).print(Datasets.parts(path, chosen));
         } else {
@@ -65,7 +56,6 @@ final class DataCommand {
         throw UserError.badInput(e, e.getMessage());
       }
       out.flush();
-      return 0;
     }
 
     private RunDefinition run() {

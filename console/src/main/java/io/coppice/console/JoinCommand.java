@@ -12,22 +12,18 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code coppice join}. */
 @Command(name = "join", mixinStandardHelpOptions = true, sortOptions = false)
-final class JoinCommand implements Callable<Integer> {
+final class JoinCommand extends Subcommand {
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "INVITATION")
   private Path invitationFile;
@@ -47,11 +43,9 @@ final class JoinCommand implements Callable<Integer> {
   @Option(names = "--remove-service")
   private boolean removesService;
 
-  @Spec private CommandSpec spec;
-
   @Override
-  public Integer call() throws Exception {
-    PrintWriter out = spec.commandLine().getOut();
+  void execute() throws Exception {
+
     Invitation invitation =
         Invitation.read(invitationFile != null ? invitationFile : onlyInvitation());
     PartnerHome home =
@@ -64,14 +58,14 @@ final class JoinCommand implements Callable<Integer> {
       out.printf(
           "The service is removed. Your key and your answers stay in %s.%n", home.directory());
       out.println("If the others continue without you, sums can show what you added on average.");
-      return 0;
+      return;
     }
     Membership usual = home.member(invitation, Optional.ofNullable(proxy));
     Membership member = installsService ? usual.withProxyInUse() : usual;
     Optional<LockFile> lock = home.lock();
     if (lock.isEmpty()) {
-      answerForService(home, member, out);
-      return 0;
+      answerForService(home, member);
+      return;
     }
     try (LockFile _ = lock.get()) {
       Path path =
@@ -95,13 +89,12 @@ final class JoinCommand implements Callable<Integer> {
               "%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
           taking.run(questions, () -> home.connect(invitation, member), stop);
         }
-        return 0;
+        return;
       }
       questions.askAbout(log.runs());
     }
     out.printf(
         "The service is running, and starts at boot. %s shows what it does.%n", service.install());
-    return 0;
   }
 
   /** The copy in the directory of the only partner here. */
@@ -118,7 +111,7 @@ final class JoinCommand implements Callable<Integer> {
   }
 
   /** Another process takes part. It finds the answers in the directory. */
-  private void answerForService(PartnerHome home, Membership member, PrintWriter out) {
+  private void answerForService(PartnerHome home, Membership member) {
     String running = "Partner " + home.partner() + " is running already, in " + home.directory();
     boolean hasOtherData =
         dataPath != null && !home.data().equals(Optional.of(dataPath.toAbsolutePath().normalize()));

@@ -100,7 +100,7 @@ final class NextRun {
     out.printf("Continues from run %s, after round %d.%n", earlier.id(), round.round());
     List<String> found =
         data.map(path -> UserError.reading("--data", () -> test(path, out))).orElse(List.of());
-    out.flush();
+
     return explained(
         () ->
             Continuation.network(

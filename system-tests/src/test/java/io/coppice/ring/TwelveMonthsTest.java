@@ -277,9 +277,18 @@ class TwelveMonthsTest {
     awaitEnd(run);
   }
 
-  private void westLeaves() throws IOException {
+  private void westLeaves() throws Exception {
+    // The operator tries to get a sum without west, in a run of all four.
+    joins.get(west).signal("STOP");
+    start("--from last:tumours-1 --set privacy.quorum=3");
+    command("run stop tumours-10");
+    joins.get(west).signal("CONT");
+    awaitStatus("tumours-10", "joined      4");
+    command("run exclude tumours-10 --agent west-agent");
+    command("run resume tumours-10");
+    awaitStatus("tumours-10", "west does not take part: its owner has not answered");
     joins.remove(west).kill();
-    start("--from last:tumours-1");
+
     assertThat(operator.run("invite", "--withdraw", "west"))
         .contains("'coppice run finish tumours-10'");
     command("run finish tumours-10");

@@ -1,6 +1,7 @@
 package io.coppice.console.join;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 
 import io.coppice.relay.Partners;
 import io.coppice.run.log.Log;
@@ -18,7 +19,6 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** What a partner keeps on its own machine: its key, whom it knows, and what it has agreed to. */
@@ -149,9 +149,7 @@ public record PartnerHome(String partner, Path directory) {
   }
 
   void write(String name, String comment, Stream<?> lines) {
-    write(
-        name,
-        lines.map(String::valueOf).collect(Collectors.joining("\n", "# " + comment + "\n", "\n")));
+    write(name, "# " + comment + "\n" + lines.map(line -> line + "\n").collect(joining()));
   }
 
   void write(String name, String text) {

@@ -61,14 +61,11 @@ final class Worth {
 
   /** Plans a comparison for each run that the agent has left since the last call. */
   void onRuns(Set<String> active, Supplier<Dataset> data) {
-    trained.stream()
-        .filter(id -> !active.contains(id))
-        .forEach(
-            id ->
-                due.add(
-                    () ->
-                        last(run -> run.id().equals(id), Instant.MAX)
-                            .ifPresent(view -> compare(view, data.get()))));
+    trained.removeAll(active);
+    for (String id : trained) {
+      Predicate<RunDefinition> isIt = run -> run.id().equals(id);
+      due.add(() -> last(isIt, Instant.MAX).ifPresent(view -> compare(view, data.get())));
+    }
     trained.clear();
     trained.addAll(active);
   }
