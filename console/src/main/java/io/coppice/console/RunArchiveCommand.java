@@ -84,23 +84,22 @@ final class RunArchiveCommand extends Subcommand {
           "%s: the evidence of run %s, verified. Keep it on another disk.%n",
           archive.resolve(runId), run.id());
     }
+    Set<String> inUse = inUse(RunView.of(log, log.runs())); // a run may have started meanwhile
     Set<String> archived =
         all.stream()
-            .filter(one -> Files.exists(receipt(one)))
+            .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))
             .map(one -> one.run().id())
-            .collect(Collectors.toCollection(HashSet::new));
-    archived.removeAll(inUse(RunView.of(log, log.runs()))); // a run may have started meanwhile
+            .collect(Collectors.toSet());
     delete(log, archived);
     out.printf(
         "Deleted from the log: %s. The brokers remove their files within minutes.%n",
         Figures.bytes(bytes));
-    all.stream()
-        .map(RunView::run)
-        .filter(other -> inTheWay.contains(other.id()))
-        .filter(other -> other.since() < view.finished().get().getFinishedAt().toEpochMilli())
-        .forEach(
-            other ->
-                out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive));
+    long end = view.finished().get().getFinishedAt().toEpochMilli();
+    for (RunDefinition other : log.runs()) {
+      if (inTheWay.contains(other.id()) && other.since() < end) {
+        out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive);
+      }
+    }
   }
 
   /** The newest run with a model, and those that unfinished runs continue. */

@@ -18,22 +18,18 @@ public record PrivacyDemand(Owner owner, List<String> keepers) {
   Optional<String> refusal(TrainingRun run) {
     Privacy privacy = run.getPrivacy();
     if (privacy == null) {
-      return refusal(
-          "Run %s is open: everybody could read this agent's updates; it takes part in private runs"
-              + " only (--privacy required).",
-          run.getRunId());
+      return Optional.of(
+          String.format(
+              "Run %s is open: everybody could read this agent's updates; it takes part in private"
+                  + " runs only (--privacy required).",
+              run.getRunId()));
     }
-
     return keepers.stream()
         .filter(keeper -> !privacy.getKeepers().contains(keeper))
         .findFirst()
-        .flatMap(
-            keeper ->
-                refusal(
-                    "Run %s has no keeper %s, which this agent demands.", run.getRunId(), keeper));
-  }
-
-  private static Optional<String> refusal(String sentence, Object... values) {
-    return Optional.of(String.format(sentence, values));
+        .map(
+            own ->
+                "Run %s has no keeper %s, which this agent demands."
+                    .formatted(run.getRunId(), own));
   }
 }
