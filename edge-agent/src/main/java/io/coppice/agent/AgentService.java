@@ -78,6 +78,7 @@ public final class AgentService extends RunService {
       return List.of();
     }
     if (wasFinished(run)) {
+      LOG.info("run {} has ended already", run.id());
       return List.of();
     }
     // The figures of a finished run stay until the next one starts.

@@ -166,9 +166,13 @@ class AgentFaultsTest extends FaultScenarios {
 
   @Test
   void pageNamesKilledAndRejectedAgents() throws Exception {
-    RunDefinition run = define("page", 5, new Participation(4, 2, 5_000L, null));
+    // Without the victim, no round closes before the test answers.
+    RunDefinition run = define("page", 5, new Participation(4, 3, 5_000L, null));
     try (LiveLog page = new LiveLog(ring.kafka());
         HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+      agent.answer();
+      ring.victim().kill();
+      agent.answer(); // the victim may have been faster
       int played = agent.answer();
       RoundOpened open =
           ring.await(
@@ -177,14 +181,13 @@ class AgentFaultsTest extends FaultScenarios {
                   log -> log.open().filter(o -> o.getRound() > played).isPresent())
               .open()
               .orElseThrow();
-      ring.victim().kill();
       agent.send(agent.sign(agent.update(open).with(0, Float.NaN)));
       ring.await(
           "the page names its invalid values",
-          () -> "NON_FINITE".equals(trouble(page, run, "handmade")));
+          () -> trouble(page, run, "handmade").contains("NON_FINITE"));
       ring.await(
           "the page names the silence of the victim",
-          () -> "SILENT".equals(trouble(page, run, VICTIM)));
+          () -> trouble(page, run, VICTIM).contains("has been silent"));
       ring.victim().start();
       agent.finish();
     }
@@ -193,10 +196,10 @@ class AgentFaultsTest extends FaultScenarios {
   /** The trouble that the page shows for an agent; empty if there is none. */
   private static String trouble(LiveLog page, RunDefinition run, String agent) {
     return page.changes(Set.of(run.id()), "")
-        .at("/details/" + run.id() + "/agents")
+        .path("runs")
         .valueStream()
-        .filter(found -> found.get("name").asText().equals(agent))
-        .map(found -> found.path("trouble").asText())
+        .filter(found -> found.get("run").asText().equals(run.id()))
+        .map(found -> found.path("missing").path(agent).asText())
         .findFirst()
         .orElse("");
   }

@@ -363,7 +363,8 @@ final class ProcessRing extends Ring {
     endGuests();
     for (JavaProcess agent : agents) {
       String done = "agent " + agent.name() + " has left run " + run.id() + " ";
-      await(agent.name() + " has left run " + run.id(), () -> agent.output().contains(done));
+      String late = "run " + run.id() + " has ended already";
+      await(done, () -> agent.output().contains(done) || agent.output().contains(late));
     }
     unfinished.remove(run.id());
   }
