@@ -190,7 +190,7 @@ class TwelveMonthsTest {
     join(west);
     joins.values().forEach(join -> join.await("Ready."));
     operator.run(
-        "run start --run tumours-1 --data test.csv --rounds 8 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
+        "run start --run tumours-1 --data test.csv --rounds 12 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
             .split(" "));
     awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
     joins.get(east).await("mean texture");
