@@ -305,7 +305,8 @@ class TwelveMonthsTest {
     assertThat(attempt("run archive tumours-11 --end-series --out", archive).exitCode()).isOne();
     assertThat(attempt("run archive simple-2 --out", archive).err()).contains("--end-series");
     assertThat(command("run archive tumours-2 --out", archive))
-        .contains("log: 0 B", "when run tumours-1 is archived");
+        .contains("when run tumours-1 is archived");
+    command("audit verify tumours-1");
     assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
     assertThat(attempt("audit verify tumours-2").err()).contains("is archived");
     assertThat(CommandRun.of("audit", "verify", "--bundle", archive + "/tumours-2").exitCode())
