@@ -116,7 +116,7 @@ public final class EdgeAgent extends Supervised.Work {
   /** The end of the run; null before it. */
   private RunFinished end;
 
-  /** Whether the run had ended before the agent came. */
+  /** Whether the run had ended before the agent came. One with a wrong key is still refused. */
   private boolean wasOver;
 
   /** The newest round, if it was not to be evaluated; an early end can make it the last one. */
@@ -183,7 +183,7 @@ public final class EdgeAgent extends Supervised.Work {
 
   private void takePart() throws InterruptedException {
     RunState state = log.state(run);
-    wasOver = state.isOver();
+    wasOver = state.isOver() && state.refusal(identity.agentId(), identity.publicKey()).isEmpty();
     if (wasOver) {
       return;
     }
