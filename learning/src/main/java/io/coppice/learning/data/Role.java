@@ -43,9 +43,11 @@ enum Role {
   private static final String THING =
       NOUN.formatted(
           "site|hospital|clinic|klinik|cent(er|re)|client|doctor|physician|household|account"
-              + "|mas?chine|device|serial|animal|recording|address|phone|(first|last|sur) ?name");
+              + "|mas?chine|device|serial|animal|recording|address|phone"
+              + "|(first|last|sur|given|family|vor|nach) ?name|pr[eé]nom"
+              + "|dob|date of birth|birth ?da(te|y)|geburtsdatum");
 
-  private static final String ID = "(.* )?(ids?|uuid|guid|identifier)|id .*";
+  private static final String ID = "(.* )?(ids?|uuid|guid|identifi(er|ant))|id .*";
 
   /** These name things only if they have many values. */
   private static final String NUMBERED = ".+ (nr|no|nbr|number|key)|case|record|unit|batch|lot";
@@ -101,7 +103,9 @@ enum Role {
   static Role of(Column column) {
     String title = title(column.name());
     boolean isNumber = column.isNumber();
-    if (column.filled() == 0 || (isNumber && !column.areWhole())) {
+    // Trials number their patients by site: 12.07 is the seventh of site 12.
+    boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
+    if (column.filled() == 0 || (isNumber && !column.areWhole() && !arePeople)) {
       return VALUES;
     }
     if (title.matches(SPLIT) || has(column, PART)) {

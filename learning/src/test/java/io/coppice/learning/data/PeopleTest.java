@@ -64,6 +64,9 @@ class PeopleTest {
           patient     | P%03d             |
           patient_id  | 10%02d            |
           Subject     | %d                |
+          Subject     | 12.%02d1          |
+          identifiant | 5%03d             |
+          BirthDate   | 19%02d-03-17      |
           MachineNo   | %d                |
           account     | 9876543210%02d    |
           wer         | Ann L%2$c%3$c     |
