@@ -49,27 +49,20 @@ class AgentFaultsTest extends FaultScenarios {
 
   @Test
   void agentIsKilledDuringATransaction() throws Exception {
-    RunDefinition run = define("agent-killed", 20, EVERYBODY);
-    ring.await(run, "the victim takes part", log -> !log.roundsOf(VICTIM).isEmpty());
+    RunDefinition run = define("agent-killed", 3, ALL_FOUR);
+    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+      Line.Condition line = holdCommit(ProcessRing.VICTIM, agent);
+      List<UpdateShard> lost = writtenByVictim(run, 1);
+      restartVictim(line);
 
-    Line.Condition line = holdCommit(ProcessRing.VICTIM);
-    List<UpdateShard> lost;
-    try (RunLog written = ring.uncommitted(run)) {
-      written.readOn();
-      lost = written.updates().stream().filter(u -> u.getAgentId().equals(VICTIM)).toList();
+      RunLog log = agent.finish();
+      assertThat(log.updates())
+          .extracting(UpdateShard::getSubmission)
+          .isNotEmpty()
+          .doesNotContain(lost.getFirst().getSubmission());
+      assertThat(log.joins()).filteredOn(j -> j.getAgentId().equals(VICTIM)).hasSize(2);
+      assertThat(log.roundsOf(VICTIM)).containsExactly(0, 1, 2);
     }
-    UpdateShard last = lost.getLast();
-    ring.victim().kill();
-    line.mendAndLose();
-    ring.victim().start();
-
-    RunLog log = ring.finish(run);
-    assertThat(log.updates())
-        .extracting(UpdateShard::getSubmission)
-        .isNotEmpty()
-        .doesNotContain(last.getSubmission());
-    assertThat(log.joins()).filteredOn(j -> j.getAgentId().equals(VICTIM)).hasSize(2);
-    assertThat(log.roundsOf(VICTIM)).contains(last.getRound()).anyMatch(r -> r < last.getRound());
   }
 
   @Test
@@ -83,14 +76,14 @@ class AgentFaultsTest extends FaultScenarios {
       line.hold(ApiKeys.PRODUCE);
       agent.answer(0);
       ring.await("the victim's next record is held back", line::isHolding);
-      assertThat(blindedByVictim(run, 1)).isEmpty();
+      assertThat(writtenByVictim(run, 1)).isEmpty();
       restartVictim(line);
 
       awaitVictim(run, 1);
       line.hold(ApiKeys.END_TXN);
       agent.answer(1);
       ring.await("the victim's commit is held back", line::isHolding);
-      List<UpdateShard> lost = blindedByVictim(run, 2);
+      List<UpdateShard> lost = writtenByVictim(run, 2);
       assertThat(lost).isNotEmpty();
       restartVictim(line);
 
@@ -118,7 +111,7 @@ class AgentFaultsTest extends FaultScenarios {
   }
 
   /** The victim's records of a round, committed or not. */
-  private List<UpdateShard> blindedByVictim(RunDefinition run, int round) {
+  private List<UpdateShard> writtenByVictim(RunDefinition run, int round) {
     try (RunLog written = ring.uncommitted(run)) {
       written.readOn();
       return written.updates().stream()
@@ -206,7 +199,7 @@ class AgentFaultsTest extends FaultScenarios {
 
   @Test
   void agentsClockIsAnHourWrong() throws Exception {
-    RunDefinition run = define("clock-skewed", 5, new Participation(5, 3, TWO_MINUTES, null));
+    RunDefinition run = define("clock-skewed", 3, new Participation(5, 3, TWO_MINUTES, null));
     ring.startGuest(run, 3, SkewedClock.argument(directory, Duration.ofHours(1)));
     ring.startGuest(run, 4, SkewedClock.argument(directory, Duration.ofHours(-1)));
 

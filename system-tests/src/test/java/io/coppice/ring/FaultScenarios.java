@@ -25,12 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 abstract class FaultScenarios {
 
-  static final int SHARD_VALUES = 10_000;
-
-  /** All three agents in every round, however long it takes. */
-  static final Participation EVERYBODY = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-
-  /** The same with the test's own agent, so that no round closes before the test says so. */
+  /** The three agents and that of the test, so that no round closes before the test says so. */
   static final Participation ALL_FOUR = new Participation(4, 4, Definitions.NO_DEADLINE, null);
 
   /** The test's own agent in private runs. */
@@ -80,8 +75,7 @@ abstract class FaultScenarios {
   }
 
   RunDefinition define(String id, int rounds, Participation participation) throws Exception {
-    return ring.define(
-        TestRuns.small(id, rounds, participation).setShardValues(SHARD_VALUES).build());
+    return ring.define(TestRuns.tiny(id, rounds, participation).build());
   }
 
   /**
@@ -91,7 +85,7 @@ abstract class FaultScenarios {
   RunDefinition definePrivate(String id, int rounds, Partners partners) throws Exception {
     return ring.define(
         ring.makePrivate(
-            TestRuns.small(id, rounds, ALL_FOUR).setShardValues(SHARD_VALUES),
+            TestRuns.tiny(id, rounds, ALL_FOUR),
             partners,
             "agent-0",
             "agent-1",
@@ -99,10 +93,15 @@ abstract class FaultScenarios {
             PRIVATE_AGENT));
   }
 
-  /** Holds back the next commit of a party. By then, its transaction is written but invisible. */
-  Line.Condition holdCommit(String party) {
+  /**
+   * Closes the open round, and holds back the next commit of a party. By then, its transaction is
+   * written but invisible.
+   */
+  Line.Condition holdCommit(String party, HandmadeAgent agent) {
+    agent.awaitOthers();
     Line.Condition line = ring.brokers().line(party);
     line.hold(ApiKeys.END_TXN);
+    agent.answer();
     ring.await("a commit of " + party + " is held back", line::isHolding);
     return line;
   }

@@ -133,6 +133,7 @@ final class ProcessRing extends Ring {
       String name, String line, int heap, String command, String... clientProperties) {
     List<String> properties =
         new ArrayList<>(List.of("session.timeout.ms=5000", "heartbeat.interval.ms=500"));
+    properties.add("transaction.timeout.ms=10000"); // readers wait for a dead writer that long
     properties.addAll(List.of(clientProperties));
     return Programs.program(
             name,
@@ -250,19 +251,11 @@ final class ProcessRing extends Ring {
     return brokers;
   }
 
-  List<JavaProcess> aggregators() {
-    return aggregators;
-  }
-
   List<JavaProcess> pruning() {
     return pruning;
   }
 
-  /** The permanent agents. The last one is the victim, which has its own line to the brokers. */
-  List<JavaProcess> agents() {
-    return agents;
-  }
-
+  /** The last of the permanent agents. It has its own line to the brokers. */
   JavaProcess victim() {
     return agents.getLast();
   }
@@ -323,14 +316,14 @@ final class ProcessRing extends Ring {
   }
 
   /** Waits until all processes run and share the work. */
-  void awaitEverybody() {
+  private void awaitEverybody() {
     awaitBrokersInStep();
     awaitAggregators(aggregators.size());
     awaitPruning(pruning.size());
   }
 
   /** Waits until so many pruning services share the runs. */
-  void awaitPruning(int instances) {
+  private void awaitPruning(int instances) {
     awaitGroup(cluster().topicPrefix() + "pruning-service", instances);
   }
 
@@ -375,7 +368,7 @@ final class ProcessRing extends Ring {
   }
 
   /** All permanent processes. */
-  List<JavaProcess> everything() {
+  private List<JavaProcess> everything() {
     return Stream.of(brokers.processes(), aggregators, pruning, agents)
         .flatMap(List::stream)
         .toList();

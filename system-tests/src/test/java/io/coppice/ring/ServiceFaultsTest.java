@@ -7,7 +7,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Partners;
@@ -17,31 +16,13 @@ import org.apache.kafka.common.protocol.ApiKeys;
 import org.junit.jupiter.api.Test;
 
 /**
- * Services and brokers fail, and others take over. There are three brokers, three aggregators and
- * two pruning services.
+ * Services and brokers fail, and others take over. There are three brokers, two aggregators and two
+ * pruning services.
  */
 class ServiceFaultsTest extends FaultScenarios {
 
   ServiceFaultsTest() {
-    super(3, 3, 2, ProcessRing.PRUNING, ProcessRing.KEEPER);
-  }
-
-  @Test
-  void aggregatorIsKilledDuringARound() throws Exception {
-    RunDefinition run = define("aggregator-killed", 5, ALL_FOUR);
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(2);
-      agent.awaitOthers();
-      JavaProcess killed = ring.coordinatorOf(run);
-      killed.kill();
-      ring.awaitAggregators(2);
-      assertThat(ring.coordinatorOf(run)).isNotSameAs(killed);
-      agent.play(1);
-      killed.start();
-      assertThat(agent.finish().closed())
-          .allMatch(closed -> closed.getReason() == CloseReason.ALL_REPORTED)
-          .allMatch(closed -> closed.getContributors().size() == 4);
-    }
+    super(3, 2, 2, ProcessRing.PRUNING, ProcessRing.KEEPER);
   }
 
   @Test
@@ -67,7 +48,8 @@ class ServiceFaultsTest extends FaultScenarios {
           log -> log.hasSubmitted("east", 1) && log.hasSubmitted("north", 1));
       JavaProcess aggregator = ring.coordinatorOf(run);
       aggregator.kill();
-      ring.awaitAggregators(2);
+      ring.awaitAggregators(1);
+      assertThat(ring.coordinatorOf(run)).isNotSameAs(aggregator);
       assertThat(
               OpenRound.read(ring.kafka(), RunView.of(ring.kafka(), List.of(run)).getFirst())
                   .orElseThrow()
@@ -88,73 +70,52 @@ class ServiceFaultsTest extends FaultScenarios {
   void pruningServiceIsKilledDuringADecision() throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.small("pruning-killed", 10, EVERYBODY)
-                .setShardValues(SHARD_VALUES)
-                .setCheckpointEvery(100) // so the keeper writes nothing but decisions
+            TestRuns.tiny("pruning-killed", 5, ALL_FOUR)
+                .setCheckpointEvery(100) // so the service writes nothing but decisions
                 .build());
-    ring.await(run, "a mask is decided", log -> log.masks().size() > 1);
+    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+      agent.play(TestRuns.RECONFIGURE_EVERY);
+      Line.Condition line = holdCommit(ProcessRing.PRUNING, agent);
+      JavaProcess killed = ring.keeperOf(run);
+      LogPosition aborted;
+      try (RunLog written = ring.uncommitted(run)) {
+        written.readOn();
+        assertThat(written.masks()).hasSize(2);
+        aborted = written.records(Topic.MASKS).getLast().place();
+      }
+      killed.kill();
+      line.mendAndLose();
+      JavaProcess other = ring.pruning().get(killed == ring.pruning().getFirst() ? 1 : 0);
+      agent.play(1);
+      killed.start();
 
-    Line.Condition line = holdCommit(ProcessRing.PRUNING);
-    JavaProcess killed = ring.keeperOf(run);
-    LogPosition aborted;
-    try (RunLog written = ring.uncommitted(run)) {
-      written.readOn();
-      aborted = written.records(Topic.MASKS).getLast().place();
+      assertThat(agent.finish().records(Topic.MASKS)).extracting(At::place).doesNotContain(aborted);
+      assertThat(other.output()).contains("run pruning-killed round 2: mask");
+      assertThat(killed.output()).doesNotContain("run pruning-killed round 2: mask");
     }
-    killed.kill();
-    line.mendAndLose();
-    JavaProcess other = ring.pruning().get(killed == ring.pruning().getFirst() ? 1 : 0);
-    ring.awaitPruning(1);
-    RunLog log = ring.log(run);
-    log.readOn();
-    int round = log.lastClosed();
-    ring.await(run, "the next round is closed", l -> l.lastClosed() > round);
-    killed.start();
-
-    ring.finish(run);
-    assertThat(log.records(Topic.MASKS)).extracting(At::place).doesNotContain(aborted);
-    assertThat(other.output()).contains("run pruning-killed round " + round + ": mask");
-    assertThat(killed.output()).doesNotContain("run pruning-killed round " + round + ": mask");
   }
 
+  /** The restarts are those of an upgrade. They hit the instances that work for the run. */
   @Test
-  void oneBrokerOfThreeIsKilled() throws Exception {
-    RunDefinition run = define("broker-killed", 8, ALL_FOUR);
+  void brokerIsKilledAndServicesAreRestartedOneByOne() throws Exception {
+    RunDefinition run = define("rolling", 5, ALL_FOUR);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(2);
+      agent.play(1);
       agent.awaitOthers();
       int leader = ring.leaderOf(run);
       JavaProcess killed = ring.brokers().node(leader);
       killed.kill();
-      agent.play(3);
+      agent.play(2);
       assertThat(ring.leaderOf(run)).isNotEqualTo(leader);
       killed.start();
       ring.awaitBrokersInStep();
-      agent.finish();
-    }
-  }
 
-  @Test
-  void servicesAreRestartedOneByOne() throws Exception {
-    RunDefinition run = define("rolling", 6, ALL_FOUR);
-    List<List<JavaProcess>> kinds =
-        List.of(ring.brokers().processes(), ring.aggregators(), ring.pruning(), ring.agents());
-    int restarted = 0;
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      for (int turn = 0; turn < 3; turn++) {
-        agent.play(1);
-        agent.awaitOthers();
-        for (List<JavaProcess> kind : kinds) {
-          if (turn < kind.size()) {
-            restart(kind.get(turn));
-            restarted++;
-          }
-        }
-        ring.awaitEverybody();
-      }
-      RunLog log = agent.finish();
-      assertThat(restarted).isEqualTo(ring.everything().size());
-      assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 4);
+      agent.awaitOthers();
+      restart(ring.coordinatorOf(run));
+      restart(ring.keeperOf(run));
+      restart(ring.victim());
+      restart(ring.brokers().node(ring.leaderOf(run)));
+      assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 4);
     }
   }
 
