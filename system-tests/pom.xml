@@ -12,6 +12,11 @@
   <name>Coppice: system tests</name>
   <description>Tests that need a whole ring: brokers, aggregators, pruning services and agents.</description>
 
+  <properties>
+    <!-- Also for the slow tests: the optimising compiler would take a third of their CPU time. -->
+    <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>

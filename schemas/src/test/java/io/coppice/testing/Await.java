@@ -19,7 +19,7 @@ public final class Await {
 
   public static final Duration LIMIT = Duration.ofMinutes(4);
 
-  private static final Duration PAUSE = Duration.ofMillis(20);
+  private static final Duration PAUSE = Duration.ofMillis(40);
 
   private Await() {}
 

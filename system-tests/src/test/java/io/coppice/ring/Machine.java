@@ -76,6 +76,8 @@ final class Machine implements AutoCloseable {
               .directory(directory.toFile())
               .redirectErrorStream(true)
               .redirectOutput(output.toFile());
+      // Tests are too short for Java's optimising compiler.
+      builder.environment().put("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1");
       builder.environment().putAll(environment);
       try {
         process = builder.start();
