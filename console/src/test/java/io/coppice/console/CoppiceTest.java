@@ -269,7 +269,7 @@ class CoppiceTest {
     }
 
     // The first round was trained and evaluated under the full mask.
-    CommandRun first = onLog(with(List.copyOf(all.subList(0, all.size() - 1)), "--round=0"));
+    CommandRun first = onLog(with(predict, "--batch=1", "--report=" + report, "--round=0"));
     assertThat(first.exitCode()).isZero();
     figures = JSON.readTree(report.toFile());
     assertThat(figures.get("maskVersion").intValue()).isZero();
@@ -297,7 +297,7 @@ class CoppiceTest {
   private void anExportedModelPredictsAsThatOfTheLog(Path data) throws Exception {
     Path predictions = temporary.resolve("predictions.csv");
     List<String> predict = new ArrayList<>(List.of("predict", "--data", data.toString()));
-    predict.addAll(List.of("--batch", "20", "--predictions", predictions.toString()));
+    predict.addAll(List.of("--batch", "1", "--predictions", predictions.toString()));
     CommandRun logged = onLog(predict.toArray(String[]::new));
     List<String> expected = Files.readAllLines(predictions);
     Files.delete(predictions);

@@ -53,7 +53,7 @@ class AgentServiceTest {
     // It waits for a second agent, who never comes.
     RunDefinition stuck =
         ring.define(
-            TestRuns.small("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     try (AgentService agent = agent(List.of())) {
       agent.start();
@@ -101,7 +101,7 @@ class AgentServiceTest {
 
   private RunDefinition define(String id) throws Exception {
     return ring.define(
-        TestRuns.small(id, 2, new Participation(1, 1, Definitions.NO_DEADLINE, null)).build());
+        TestRuns.tiny(id, 2, new Participation(1, 1, Definitions.NO_DEADLINE, null)).build());
   }
 
   private AgentService agent(List<String> runs) {

@@ -63,7 +63,7 @@ class BundleTest {
   @BeforeAll
   static void start(LocalRing shared) throws Exception {
     ring = shared;
-    original = train(TestRuns.prunefl("original", ROUNDS, BOTH).build());
+    original = train(TestRuns.tiny("original", ROUNDS, BOTH).build());
   }
 
   private static RunLog train(TrainingRun definition) throws Exception {
@@ -167,7 +167,7 @@ class BundleTest {
   void bundleIncludesTheStartMaskOfAnotherRun() throws Exception {
     MaskPublished last = original.masks().getLast();
     StartMask start = new StartMask("original", last.getVersion(), last.getDigest());
-    TrainingRun.Builder definition = TestRuns.prunefl("restarted", 1, BOTH).setStart(start);
+    TrainingRun.Builder definition = TestRuns.tiny("restarted", 1, BOTH).setStart(start);
     MaskPolicy reinit = MaskPolicy.named("reinit");
     definition.getPruning().setPolicy(reinit.name());
     definition.getPruning().setDecisions(reinit.schedule(definition.build()));
@@ -187,7 +187,7 @@ class BundleTest {
 
   @Test
   void runsWithTheSameDefinitionAreEqual() throws Exception {
-    RunLog again = train(TestRuns.prunefl("again", ROUNDS, BOTH).build());
+    RunLog again = train(TestRuns.tiny("again", ROUNDS, BOTH).build());
     export(log, again.run(), "again");
     try (BundleEvidence bundle = BundleEvidence.open(directory.resolve("again"))) {
       String end = "the run is finished";
@@ -200,7 +200,7 @@ class BundleTest {
   void findsAChangedValueInABundle() throws Exception {
     AggregateShard victim =
         original.aggregates().stream()
-            .filter(a -> a.getRound() == 2 && a.getShard() == 5 && a.getKind() == ShardKind.DELTA)
+            .filter(a -> a.getRound() == 2 && a.getShard() == 3 && a.getKind() == ShardKind.DELTA)
             .findFirst()
             .orElseThrow();
     export(new OneValueChanged(log, victim, 123), original.run(), "forged");
@@ -210,7 +210,7 @@ class BundleTest {
       assertThat(
               RunDiff.compare(log, original.run(), forged, original.run(), round -> {})
                   .difference())
-          .isEqualTo(new RunDiff.Difference(2, "aggregates", 5));
+          .isEqualTo(new RunDiff.Difference(2, "aggregates", 3));
     }
   }
 

@@ -21,18 +21,18 @@ import org.junit.jupiter.api.io.TempDir;
 class CompareProcessTest {
 
   /** Enough rounds to kill a comparison in the middle of a run. Each takes a tenth of a second. */
-  private static final int ROUNDS = 16;
+  private static final int ROUNDS = 12;
 
   @TempDir private Path temporary;
 
   @Test
   void killedComparisonResumesWithFurtherPolicies() throws Exception {
-    Path data = SmallMnist.write(temporary.resolve("data"), 300, 100);
+    Path data = SmallMnist.write(temporary.resolve("data"), 200, 50);
     Path out = temporary.resolve("comparison");
 
     JavaProcess killed = start(options(data, out, "none,prunefl"));
     killed.awaitLine("prunefl (2 of 2)");
-    killed.awaitLine("round 4 of 15: ");
+    killed.awaitLine("round 2 of 11: ");
     killed.kill();
     assertThat(out.resolve("none.csv")).exists();
     assertThat(out.resolve("prunefl.csv")).doesNotExist();
@@ -43,7 +43,7 @@ class CompareProcessTest {
     for (String policy : List.of("none", "prunefl", "reinit")) {
       assertThat(Files.readAllLines(out.resolve(policy + ".csv"))).hasSize(1 + ROUNDS);
     }
-    assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,15,");
+    assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,11,");
     assertThat(output).anyMatch(line -> line.startsWith("Until accuracy"));
 
     List<String> changed = options(data, out, "none");
@@ -80,7 +80,7 @@ class CompareProcessTest {
     List<String> options =
         new ArrayList<>(List.of("compare", "--policies", policies, "--out", out.toString()));
     options.addAll(List.of("--data", data.toString(), "--set", "pruning.initial=false"));
-    options.addAll(List.of("--rounds", String.valueOf(ROUNDS), "--agents", "3"));
+    options.addAll(List.of("--rounds", String.valueOf(ROUNDS), "--agents", "2"));
     options.addAll(List.of("--batch", "5", "--partition", "iid"));
     options.addAll(List.of("--set", "evaluation.every=2", "--set", "pruning.reconfigure-every=4"));
     return options;

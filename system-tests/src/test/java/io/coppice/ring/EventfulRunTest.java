@@ -42,7 +42,6 @@ import org.junit.jupiter.api.io.TempDir;
 class EventfulRunTest {
 
   private static final int ROUNDS = 30;
-  private static final int SHARD_VALUES = 10_000;
 
   /** Joins with its own key, but submits only invalid updates. */
   private static final String CHEAT = "cheat-7";
@@ -67,9 +66,7 @@ class EventfulRunTest {
             temporary.resolve("log"));
     run =
         ring.define(
-            TestRuns.small("eventful", ROUNDS, new Participation(3, 2, 2000L, null))
-                .setShardValues(SHARD_VALUES)
-                .build());
+            TestRuns.tiny("eventful", ROUNDS, new Participation(3, 2, 2000L, null)).build());
     writer = new TransactionalWriter(ring.cluster(), "misdeeds", run.id());
   }
 

@@ -28,7 +28,7 @@ class ExclusionTest {
   void anExcludedAgentTakesNoFurtherPart(LocalRing ring) throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.prunefl(
+            TestRuns.tiny(
                     "excluding", ROUNDS, new Participation(3, 2, Definitions.NO_DEADLINE, null))
                 .build());
     HandmadeAgent slow = new HandmadeAgent(ring, run, "agent-0");

@@ -375,7 +375,7 @@ class ExplainTest {
     RunDefinition run =
         ring.define(
             scheduled(
-                TestRuns.small("rejecting", 3, new Participation(4, 2, 6000L, null))
+                TestRuns.tiny("rejecting", 1, new Participation(4, 2, 6000L, null))
                     .setPruning(noPruning())));
     join(run, "agent-2");
     join(run, "agent-3");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(SharedRing.class)
 class LimitedLinkTest {
 
-  private static final double BYTES_PER_SECOND = 2_500_000;
+  private static final double BYTES_PER_SECOND = 125_000;
 
   /**
    * The brokers' clocks measure the rounds. They may run a little slower than the agents' timers.
@@ -25,9 +25,9 @@ class LimitedLinkTest {
   @Test
   void roundTakesAtLeastItsTimeOnTheLink(LocalRing ring) throws Exception {
     Participation two = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    RunDefinition run = ring.define(TestRuns.small("limited-link", 4, two).build());
-    ring.startAgent(run, "agent-0", DeviceLink.limited("20mbit"));
-    ring.startAgent(run, "agent-1", DeviceLink.limited("20mbit"));
+    RunDefinition run = ring.define(TestRuns.tiny("limited-link", 4, two).build());
+    ring.startAgent(run, "agent-0", DeviceLink.limited("1mbit"));
+    ring.startAgent(run, "agent-1", DeviceLink.limited("1mbit"));
     ring.finish(run);
     try (RunView view = new RunView(ring.kafka(), run).readHistory()) {
       List<RoundProgress> rounds = view.rounds();

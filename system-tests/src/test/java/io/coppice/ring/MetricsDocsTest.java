@@ -66,7 +66,7 @@ class MetricsDocsTest {
       String[] agents = {"agent-0", "agent-1", "agent-2"};
       Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
       RunDefinition secret =
-          ring.define(ring.makePrivate(TestRuns.small("private", 1, all), partners, agents));
+          ring.define(ring.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
       ring.startKeepers(partners, memory);
       List.of(agents).forEach(agent -> ring.startAgent(secret, agent));
       ring.finish(secret);

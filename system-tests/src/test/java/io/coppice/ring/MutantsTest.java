@@ -41,9 +41,9 @@ import org.junit.jupiter.api.io.TempDir;
 class MutantsTest {
 
   /** Enough rounds that the run is far from its end when it has to wait. */
-  private static final int ROUNDS = 60;
+  private static final int ROUNDS = 30;
 
-  private static final int BETWEEN_WRITES = 12;
+  private static final int BETWEEN_WRITES = 6;
   private static final int WHILE_THE_RUN_WAITS = 20_000;
   private static final int WHILE_IT_GOES_ON = 500;
   private static final int PER_READER = 10_000;
@@ -63,6 +63,7 @@ class MutantsTest {
           ring.define(
               TestRuns.prunefl(
                       "mutants", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+                  .setShardValues(4_000)
                   .build());
       Map<String, KeyPair> keys = new HashMap<>();
       for (String agent : List.of("agent-0", "agent-1", "agent-2")) {

@@ -60,8 +60,7 @@ class OnlyBrokerFaultsTest {
 
   private static void killAndStart(JavaProcess broker, LocalRing ring) throws Exception {
     Participation everybody = new Participation(4, 4, Definitions.NO_DEADLINE, null);
-    RunDefinition run =
-        ring.define(TestRuns.small("only-broker", 2 * KILLS + 2, everybody).build());
+    RunDefinition run = ring.define(TestRuns.tiny("only-broker", 2 * KILLS + 2, everybody).build());
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
       ring.startAgent(run, agent);
     }

@@ -41,9 +41,9 @@ class PoliciesTest {
 
   /** A run of a small network with three agents, as the command would define it. */
   private static TrainingRun.Builder definition(String policy, int rounds) {
+    Participation three = new Participation(3, 3, Definitions.NO_DEADLINE, null);
     TrainingRun.Builder run =
-        TestRuns.small(
-            policy + "-run", rounds, new Participation(3, 3, Definitions.NO_DEADLINE, null));
+        TestRuns.prunefl(policy + "-run", rounds, three).setShardValues(32_000);
     run.getPruning().setPolicy(policy);
     return run;
   }

@@ -110,7 +110,7 @@ class RelayedRunTest {
 
   private RunDefinition start(String id, int rounds, Path memory) throws InterruptedException {
     Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-    TrainingRun.Builder draft = TestRuns.prunefl(id, rounds, everybody);
+    TrainingRun.Builder draft = TestRuns.prunefl(id, rounds, everybody).setShardValues(16_000);
     draft.setTraining(Definitions.training(5, 20, 0.1, 0.99)); // as by default
     RunDefinition run = ring.define(ring.makePrivate(draft, partners, AGENTS));
     ring.startKeepers(partners, memory);

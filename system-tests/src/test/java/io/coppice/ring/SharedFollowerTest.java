@@ -47,7 +47,7 @@ class SharedFollowerTest {
   void onlyEarlyReadersShareAFollower(LocalRing ring) throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.small("shared", 2, new Participation(1, 1, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("shared", 2, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
     Told quick = new Told();
     Told slow = new Told();
@@ -78,7 +78,7 @@ class SharedFollowerTest {
   void allReadersRestartAfterAFailure(LocalRing ring) throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.small("failed", 1, new Participation(1, 1, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("failed", 1, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
     try (SharedFollower reader = group.follow(ring.kafka(), run, new Told());
         SharedFollower other = group.follow(ring.kafka(), run, new Told())) {

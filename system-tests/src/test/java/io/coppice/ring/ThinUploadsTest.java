@@ -41,7 +41,8 @@ class ThinUploadsTest {
   private static RunLog finished(LocalRing ring, String id, TensorEncoding encoding, Double share)
       throws Exception {
     TrainingRun.Builder run =
-        TestRuns.prunefl(id, 6, new Participation(2, 2, Definitions.NO_DEADLINE, null));
+        TestRuns.prunefl(id, 6, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+            .setShardValues(16_000);
     run.getEncoding().setImportance(encoding);
     run.getPruning().setImportanceShare(share);
     RunDefinition definition = ring.define(run.build());

@@ -61,11 +61,7 @@ class TwelveMonthsTest {
     int port = new FreePorts().next();
     address = "localhost:" + port;
     proxy = new TestProxy(port, "clinic:secret");
-    operator =
-        new Machine(
-            directory.resolve("operator"),
-            COPPICE,
-            Map.of("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1"));
+    operator = new Machine(directory.resolve("operator"), COPPICE, Map.of());
     north = hospital("north");
     east = hospital("east");
     west = hospital("west");
@@ -140,7 +136,7 @@ class TwelveMonthsTest {
     Await.until(
         "the status of " + run + " says '" + text + "'",
         () -> {
-          Await.pause(Duration.ofMillis(300));
+          Await.pause(Duration.ofSeconds(1)); // each status opens several connections
           return command("run status", run).contains(text);
         },
         () -> command("run status", run) + joins.values().stream().map(Command::output).toList());
@@ -190,7 +186,7 @@ class TwelveMonthsTest {
     join(west);
     joins.values().forEach(join -> join.await("Ready."));
     operator.run(
-        "run start --run tumours-1 --data test.csv --rounds 12 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
+        "run start --run tumours-1 --data test.csv --model logistic --rounds 12 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
             .split(" "));
     awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
     joins.get(east).await("mean texture");
@@ -213,7 +209,7 @@ class TwelveMonthsTest {
     assertThat(
             north.run(
                 "result", "--data", "patients.csv", "--command-config", "north/relay.properties"))
-        .contains("Run tumours-1 is verified.", "On patients.csv, only for you:", "density 0.3000");
+        .contains("Run tumours-1 is verified.", "On patients.csv, only for you:", "density 0.3");
     assertThat(north.file("tumours-1/model.onnx")).exists();
   }
 
@@ -236,12 +232,10 @@ class TwelveMonthsTest {
   private void twoModelsAndARestart() throws IOException {
     joins.get(north).kill();
     start("--from last");
-    start(
-        "--run simple-1 --model logistic --pruning none --rounds 2 --data "
-            + operator.file("test.csv"));
+    start("--run deep-1 --model mlp --pruning none --rounds 2 --data " + operator.file("test.csv"));
     command("run stop tumours-6");
     reboot(north);
-    awaitEnd("simple-1");
+    awaitEnd("deep-1");
     command("run resume tumours-6");
     awaitEnd("tumours-6");
   }
@@ -253,12 +247,12 @@ class TwelveMonthsTest {
     awaitEnd("tumours-7");
 
     joins.get(north).kill();
-    start("--from last:simple-1");
+    start("--from last:deep-1");
     join(south);
     joins.get(south).await("Ready.");
     start("--from last:tumours-1");
     reboot(north);
-    awaitEnd("simple-2"); // only the run with south waits
+    awaitEnd("deep-2"); // only the run with south waits
     agree("tumours-8", "what the data of south add", east, west);
     month(9);
   }
@@ -303,7 +297,7 @@ class TwelveMonthsTest {
     Path archive = operator.file("archive");
     assertThat(attempt("run archive tumours-11 --out", archive).err()).contains("--from last");
     assertThat(attempt("run archive tumours-11 --end-series --out", archive).exitCode()).isOne();
-    assertThat(attempt("run archive simple-2 --out", archive).err()).contains("--end-series");
+    assertThat(attempt("run archive deep-2 --out", archive).err()).contains("--end-series");
     assertThat(command("run archive tumours-2 --out", archive))
         .contains("when run tumours-1 is archived");
     command("audit verify tumours-1");

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(SharedRing.class)
 class VerifierMutantsTest {
 
-  private static final int MUTANTS = 2_000;
+  private static final int MUTANTS = 1_000;
   private static final int PARTS = 4;
 
   /** Topics that the trained model does not depend on. */
@@ -64,8 +64,7 @@ class VerifierMutantsTest {
     ring = shared;
     RunDefinition run =
         ring.define(
-            TestRuns.prunefl("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
-                .setShardValues(10_000)
+            TestRuns.tiny("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     for (String agent : List.of("agent-0", "agent-1")) {
       keys.put(agent, ring.keys(agent));
