@@ -1,7 +1,11 @@
 package io.coppice.console;
 
 import io.coppice.console.LogOption.OpenLog;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.NumberAnswers;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.RunModel;
 import io.coppice.run.user.Figures;
@@ -60,6 +64,16 @@ public final class LoggedModel {
       throw UserError.badInput(
           "--round is %d; run %s has models for %d (the initial model) to %d.",
           round, run.id(), first, run.lastRound());
+    }
+  }
+
+  /** How good a model is, such as {@code accuracy 0.9485}. */
+  static String score(TrainedModel model, Dataset samples) {
+    try (Evaluator evaluator = new Evaluator(model.architecture(), model.loss())) {
+      Evaluation result = evaluator.evaluate(model.parameters(), model.mask(), samples);
+      return result.answers() instanceof NumberAnswers numbers
+          ? "mean absolute error " + Figures.digits(numbers.error(), 4)
+          : "accuracy " + Figures.decimals(result.accuracy(), 4);
     }
   }
 

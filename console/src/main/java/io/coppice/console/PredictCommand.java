@@ -1,12 +1,10 @@
 package io.coppice.console;
 
-import io.coppice.console.LogOption.OpenLog;
 import io.coppice.console.predict.FramePrediction;
 import io.coppice.console.predict.Prediction;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Split;
-import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
@@ -14,11 +12,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
-import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Help.Visibility;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** {@code coppice predict}: classifies test data or new pictures with a model. */
 @Command(
@@ -28,26 +25,7 @@ import picocli.CommandLine.Parameters;
     sortOptions = false)
 final class PredictCommand extends Subcommand {
 
-  /** A model in a file. */
-  static final class ModelFile {
-    @Option(names = "--model", paramLabel = "FILE.onnx", required = true)
-    private Path file;
-  }
-
-  /** The model's place: a log or a file. */
-  static final class Source extends LogOption.Either {
-    @ArgGroup(exclusive = false)
-    private ModelFile model;
-  }
-
-  @Parameters(arity = "0..1", paramLabel = "RUN", showDefaultValue = Visibility.NEVER)
-  private String runId;
-
-  @ArgGroup(exclusive = true)
-  private Source source = new Source();
-
-  @Option(names = "--round", paramLabel = "N", showDefaultValue = Visibility.NEVER)
-  private Integer round;
+  @Mixin private ModelOption chosen;
 
   @Option(names = "--data", paramLabel = "PATH", showDefaultValue = Visibility.NEVER)
   private Path data;
@@ -79,7 +57,7 @@ final class PredictCommand extends Subcommand {
     }
     if (frames != null) {
       List.of("--data", "--batch", "--report").forEach(this::checkUnusedWithFrames);
-      new FramePrediction(readModel(), out)
+      new FramePrediction(chosen.read(), out)
           .run(
               frames,
               images == null ? Integer.MAX_VALUE : images,
@@ -87,7 +65,7 @@ final class PredictCommand extends Subcommand {
       return;
     }
     Dataset found = readData();
-    TrainedModel model = readModel();
+    TrainedModel model = chosen.read();
     new Prediction(model, fit(found, model), found.leftOutRows(), err)
         .run(batches, Optional.ofNullable(report), Optional.ofNullable(predictions), out);
   }
@@ -110,25 +88,6 @@ final class PredictCommand extends Subcommand {
           "--images is %d; there are only %d test images.", images, all.size());
     }
     return all.subset(IntStream.range(0, images).toArray());
-  }
-
-  /** Closes the log before anything is timed, so that no broker disturbs the measurement. */
-  private TrainedModel readModel() throws Exception {
-    if (source.model != null) {
-      return readFile();
-    }
-    try (OpenLog open = source.open()) {
-      return LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
-    }
-  }
-
-  private TrainedModel readFile() {
-    if (runId != null || round != null) {
-      throw UserError.badInput(
-          "RUN and --round choose a model in a log, but --model names a file with a single"
-              + " model.");
-    }
-    return UserError.reading("--model", () -> OnnxFile.read(source.model.file));
   }
 
   private Dataset fit(Dataset found, TrainedModel model) {

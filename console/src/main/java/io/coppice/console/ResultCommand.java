@@ -11,9 +11,6 @@ import io.coppice.learning.data.Split;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.NumberAnswers;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.user.CoppiceVersion;
@@ -89,7 +86,13 @@ final class ResultCommand extends Subcommand {
           verdict(best),
           Figures.decimals(model.mask().density(), 4));
       out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
-      own.ifPresent(samples -> test(model, samples));
+      own.ifPresent(
+          samples ->
+              out.printf(
+                  "On %s, only for you: %s, %s.%n",
+                  data,
+                  LoggedModel.score(model, samples),
+                  Figures.count(samples.size(), "sample")));
     }
   }
 
@@ -148,19 +151,6 @@ final class ResultCommand extends Subcommand {
       return result.head();
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, e.getMessage());
-    }
-  }
-
-  private void test(TrainedModel model, Dataset samples) {
-    try (Evaluator evaluator = new Evaluator(model.architecture(), model.loss())) {
-      Evaluation result = evaluator.evaluate(model.parameters(), model.mask(), samples);
-      out.printf(
-          "On %s, only for you: %s, %s.%n",
-          data,
-          result.answers() instanceof NumberAnswers numbers
-              ? "mean absolute error " + Figures.digits(numbers.error(), 4)
-              : "accuracy " + Figures.decimals(result.accuracy(), 4),
-          Figures.count(samples.size(), "sample"));
     }
   }
 }

@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -319,6 +320,23 @@ class CoppiceTest {
         assertThat(logit).isLessThanOrEqualTo(logits[i][predicted] + 1e-5f);
       }
     }
+
+    Path c = temporary.resolve("my-digits.c");
+    long right =
+        expected.stream()
+            .skip(1)
+            .map(line -> line.split(",", -1))
+            .filter(cells -> cells[1].equals(cells[2]))
+            .count();
+    String accuracy = String.format(Locale.ROOT, "accuracy %.4f", (double) right / test.size());
+    run =
+        CommandRun.of(
+            "model", "export", "--model=" + onnx, "--out=" + c, "--int8", "--data=" + data);
+    assertThat(run.out())
+        .containsPattern(
+            "my_digits_predict.. needs [0-9.]+ kB of flash for constants, .* kB of RAM")
+        .contains("before rounding, " + accuracy);
+    assertThat(c).content().contains("typedef signed char", "int my_digits_predict(");
 
     Path first = temporary.resolve("first.onnx");
     run = export(first, "--round", "0");

@@ -44,14 +44,6 @@ public final class CompactModel {
         architecture.onnx() == null
             ? new Architecture(architecture.network(), smaller.stack(), null)
             : OnnxNetwork.of(architecture.onnx()).resized(smaller.stack().layout());
-    return new TrainedModel(
-        model.run(),
-        model.round(),
-        model.maskVersion(),
-        compact,
-        model.loss(),
-        model.data(),
-        smaller.mask(),
-        smaller.parameters(parameters));
+    return model.with(compact, smaller.mask(), smaller.parameters(parameters));
   }
 }

@@ -42,6 +42,11 @@ public record TrainedModel(
         layout.size());
   }
 
+  /** The same model in another form. */
+  TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
+    return new TrainedModel(run, round, maskVersion, other, loss, data, otherMask, otherParameters);
+  }
+
   public ParameterLayout layout() {
     return mask.layout();
   }
