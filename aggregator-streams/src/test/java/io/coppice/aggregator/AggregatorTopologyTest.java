@@ -17,6 +17,7 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.InMemoryRegistry;
@@ -768,6 +769,58 @@ class AggregatorTopologyTest {
         .extracting(Contributor::getAgentId)
         .containsExactly("a");
     assertMean(1);
+  }
+
+  @Test
+  void initialPruningPassesFromSlowAgentsToOneThatMayBeFaster() {
+    startWithInitialPruning();
+    driver.ledger();
+    assertThat(askedAfterJoining("a", null)).as("after a restart").isEmpty();
+    assertThat(askedAfterJoining("a", 0.001)).as("it is fast enough").isEmpty();
+    assertThat(askedAfterJoining("b", 3e3)).as("another one is slow").isEmpty();
+    assertThat(askedAfterJoining("a", 5e3)).containsExactly("c");
+    assertThat(askedAfterJoining("c", 4e3)).as("the fastest").containsExactly("b");
+    assertThat(askedAfterJoining("b", 3e3)).as("nobody is faster").isEmpty();
+    driver.pass(2 * DEADLINE + 1000);
+    assertThat(asked()).as("after the deadline").containsExactly("c");
+    driver.submit(driver.update(RUN, "c", -1, 30, values(1, PARAMETERS)).proposing(layer(3)));
+    assertMean(1);
+  }
+
+  @Test
+  void initialPruningTriesOnlyFourSlowAgents() {
+    TrainingRun run = AggregatorDriver.run(RUN);
+    run.setInitialPruning(AggregatorDriver.initialPruning());
+    driver.start(run, "a", "b", "c", "d", "e", "f");
+    driver.ledger();
+    assertThat(askedAfterJoining("a", 5e3)).containsExactly("b");
+    assertThat(askedAfterJoining("b", 4e3)).containsExactly("c");
+    assertThat(askedAfterJoining("c", 6e3)).containsExactly("d");
+    assertThat(askedAfterJoining("d", 5e3)).containsExactly("b");
+  }
+
+  @Test
+  void initialPruningSkipsAnAgentThatHasMeasuredItselfTooSlow() {
+    TrainingRun run = AggregatorDriver.run(RUN);
+    run.setInitialPruning(AggregatorDriver.initialPruning());
+    driver.start(run, "c");
+    askedAfterJoining("a", 1e3);
+    assertThat(askedAfterJoining("b", 0.001)).containsExactly("b");
+  }
+
+  private List<String> askedAfterJoining(String agent, Double secondsPerWeight) {
+    var joined = driver.joined(RUN, agent);
+    if (secondsPerWeight != null) {
+      joined.setCostProfile(new CostProfile(0.0, List.of(secondsPerWeight), 1e6));
+    }
+    driver.join(joined);
+    return asked();
+  }
+
+  private List<String> asked() {
+    return driver.events(RoundOpened.class).stream()
+        .flatMap(o -> o.getParticipants().stream())
+        .toList();
   }
 
   // Others

@@ -4,6 +4,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
 import io.coppice.service.Supervised;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
@@ -40,6 +41,10 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
   /** What the agent is doing now. */
   public EdgeAgent.Phase phase() {
     return current().map(EdgeAgent::phase).orElse(EdgeAgent.Phase.WAITING_FOR_RUN);
+  }
+
+  Optional<String> slowness() {
+    return current().flatMap(EdgeAgent::slowness);
   }
 
   /** Whether the agent has ended because its run does not take it; {@link #fault} says why. */

@@ -138,6 +138,11 @@ public final class AgentService extends RunService {
     return phases;
   }
 
+  /** A sentence for each run that this device was too slow for. */
+  public List<String> slowness() {
+    return runners.values().stream().flatMap(runner -> runner.slowness().stream()).toList();
+  }
+
   @Override
   public Health health() {
     return new Health(Map.of("runs", phases()), faults());

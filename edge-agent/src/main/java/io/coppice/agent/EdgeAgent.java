@@ -4,6 +4,7 @@ import io.coppice.audit.Owner;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
+import io.coppice.learning.training.InitialPruner;
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
@@ -20,6 +21,7 @@ import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.run.user.Digests;
+import io.coppice.run.user.Figures;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AbsenceReason;
@@ -44,11 +46,13 @@ import java.security.PrivateKey;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,6 +69,9 @@ public final class EdgeAgent extends Supervised.Work {
   private static final Logger LOG = LoggerFactory.getLogger(EdgeAgent.class);
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
   private static final Duration POLL = Duration.ofMillis(200);
+
+  /** After this share of the deadline of initial pruning, the device's speed is known. */
+  private static final double TRIAL_SHARE = 0.05;
 
   /** What the agent is doing. */
   public enum Phase {
@@ -87,6 +94,8 @@ public final class EdgeAgent extends Supervised.Work {
   private final AgentMetrics metrics;
   private volatile Phase phase = Phase.WAITING_FOR_RUN;
   private volatile String refusal;
+  private volatile String slowness;
+  private final TimeLimit limit = new TimeLimit(System::nanoTime);
 
   /** The agent's own data, as the run numbers and scales them. */
   private AgentData data;
@@ -95,7 +104,7 @@ public final class EdgeAgent extends Supervised.Work {
   private SharedFollower follower;
   private LocalWork work;
 
-  /** What a round costs on this device; null if the run does not ask for it. */
+  /** What a round costs on this device; null if it was not measured. */
   private CostProfile profile;
 
   /** In a private run: the keys of its keepers, by name. */
@@ -156,6 +165,23 @@ public final class EdgeAgent extends Supervised.Work {
   /** What the agent is doing now. */
   public Phase phase() {
     return phase;
+  }
+
+  /** The first time that the device was too slow for this run, in one sentence. */
+  Optional<String> slowness() {
+    return Optional.ofNullable(slowness);
+  }
+
+  private void tooSlow(int round, String what, Object... arguments) {
+    String sentence =
+        "This device is too slow for %s of run %s, whose deadline is %s: %s."
+            .formatted(
+                Figures.round(round),
+                run.id(),
+                Figures.duration(limit.deadline()),
+                what.formatted(arguments));
+    slowness = slowness == null ? sentence : slowness;
+    LOG.warn(sentence);
   }
 
   /** Why the run does not take this agent, in one sentence; empty if it does. */
@@ -411,12 +437,63 @@ public final class EdgeAgent extends Supervised.Work {
     RunModel model = follower.model().orElseThrow();
     Optional<ClientUpdate> update =
         round.getRound() == RunDefinition.INITIAL_PRUNING_ROUND
-            ? work.pruneInitially(model, this::report, () -> stopped)
-            : Optional.of(work.train(model, round.getImportance()));
+            ? work.pruneInitially(model, this::report, this::continuesPruning)
+            : Optional.of(work.train(model, round.getImportance(), limit));
     if (update.isPresent() && !stopped) {
+      long start = System.nanoTime();
       submit(update.get());
+      limit.uploaded(LocalWork.secondsSince(start));
       submittedRound = round.getRound();
+      checkSpeed(update.get());
     }
+  }
+
+  private void checkSpeed(ClientUpdate update) {
+    int all = run.definition().getTraining().getLocalSteps();
+    if (update.round() >= 0 && work.steps() < all) {
+      String needed = Figures.duration(update.trainSeconds() * all / work.steps());
+      tooSlow(
+          update.round(),
+          "it trained %d of %d steps; all would take %s",
+          work.steps(),
+          all,
+          needed);
+    } else if (limit.elapsed() > limit.deadline()) {
+      tooSlow(update.round(), "its update took %s", Figures.duration(limit.elapsed()));
+    }
+  }
+
+  /**
+   * A device that would not finish initial pruning in time joins again to tell its speed. It
+   * continues until the coordinator asks a faster one, or until time runs out.
+   */
+  private boolean continuesPruning(int localRound, double seconds) {
+    int steps = run.definition().getTraining().getLocalSteps();
+    double roundSeconds = seconds / localRound / InitialPruner.STEPS * steps;
+    if (profile == null
+        && seconds > TRIAL_SHARE * limit.deadline()
+        && !run.prunesInTime(roundSeconds)) {
+      List<Double> none = Collections.nCopies(run.layout().prunable().size(), 0.0);
+      profile = new CostProfile(roundSeconds, none, link.bytesPerSecond());
+      tooSlow(
+          RunDefinition.INITIAL_PRUNING_ROUND,
+          "a local round takes %s, so it offers the work to others",
+          Figures.duration(seconds / localRound));
+      join();
+    }
+    try {
+      follower.poll(Duration.ZERO);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    if (stopped || !isAsked() || open.getRound() >= 0) {
+      throw new CancellationException("Initial pruning was cancelled.");
+    }
+    boolean hasTime = limit.allows(seconds);
+    if (!hasTime) {
+      tooSlow(open.getRound(), "it ends after %d local rounds", localRound);
+    }
+    return hasTime;
   }
 
   private UpdateRecords records(ClientUpdate update) {
@@ -500,7 +577,13 @@ public final class EdgeAgent extends Supervised.Work {
         }
         case LedgerEvent.KeeperJoined(var joined) ->
             keepers.put(joined.getKeeper(), joined.getKeys());
-        case LedgerEvent.Opened(var opened) -> open = opened;
+        case LedgerEvent.Opened(var opened) -> {
+          open = opened;
+          limit.opened(opened);
+          if (opened.getRound() == RunDefinition.INITIAL_PRUNING_ROUND) {
+            submittedRound = Integer.MIN_VALUE; // each opening forgets the earlier attempts
+          }
+        }
         case LedgerEvent.Named _ -> open = null;
         case LedgerEvent.Closed(var closed) -> {
           open = null;

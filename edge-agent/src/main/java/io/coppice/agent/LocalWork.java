@@ -24,7 +24,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 
 /**
@@ -55,6 +56,7 @@ final class LocalWork implements AutoCloseable {
 
   private Evaluator evaluator;
   private LossProbe probe;
+  private int steps;
   private List<Network.LayerChoice> choices = List.of();
 
   /**
@@ -89,8 +91,10 @@ final class LocalWork implements AutoCloseable {
    * Trains for the round that starts from the model.
    *
    * @param upload whether the next mask decision needs an upload
+   * @param limit if time runs out, the update has fewer steps and counts for less. Not in private
+   *     runs, where all count the same
    */
-  ClientUpdate train(RunModel model, boolean upload) throws InterruptedException {
+  ClientUpdate train(RunModel model, boolean upload, TimeLimit limit) throws InterruptedException {
     int round = model.nextRound();
     int[] samples = samples(round);
     Optional<ProbeLosses> probed = probe(model, samples);
@@ -108,20 +112,32 @@ final class LocalWork implements AutoCloseable {
                   model.parameters(),
                   model.mask(),
                   run.learningRate(round),
-                  importance);
-          double seconds = (System.nanoTime() - start) / 1e9;
+                  importance,
+                  () -> run.isPrivate() || limit.allows(secondsSince(start)));
+          double seconds = secondsSince(start);
+          steps = update.steps();
+          long weight = Math.max(1, weight() * steps / training.getLocalSteps());
           choices = trainer.choices();
           return new ClientUpdate(
               round,
               model.maskVersion(),
-              weight(),
+              weight,
               update.meanLoss(),
               seconds,
               update.activeDelta(),
               upload ? Optional.of(uploaded(importance, model)) : Optional.empty(),
               Optional.empty(),
-              probed);
+              probed.filter(losses -> losses.getSamples() <= weight));
         });
+  }
+
+  /** Steps that the last round has trained. */
+  int steps() {
+    return steps;
+  }
+
+  static double secondsSince(long nanos) {
+    return (System.nanoTime() - nanos) / 1e9;
   }
 
   /**
@@ -174,11 +190,14 @@ final class LocalWork implements AutoCloseable {
    * Prunes the initial model on this agent's data.
    *
    * @param report called every few local rounds
-   * @param cancelled asked after every local round
+   * @param continues asked after every local round, with its number and the seconds so far. Throws
+   *     {@link CancellationException} to cancel
    * @return the update; empty if it was cancelled
    */
   Optional<ClientUpdate> pruneInitially(
-      RunModel model, Consumer<InitialPruningProgress> report, BooleanSupplier cancelled)
+      RunModel model,
+      Consumer<InitialPruningProgress> report,
+      BiPredicate<Integer, Double> continues)
       throws InterruptedException {
     InitialPruning stage = run.definition().getInitialPruning();
     Dataset samples = data.initialPruning().orElse(data.train());
@@ -194,11 +213,9 @@ final class LocalWork implements AutoCloseable {
             run.definition().getPruning().getMaxDecrease(),
             training.getBatchSize(),
             training.getLearningRate());
+    AtomicLong start = new AtomicLong();
     InitialPruner.Progress progress =
         (localRound, trainAccuracy, decisions, density) -> {
-          if (cancelled.getAsBoolean()) {
-            throw new CancellationException("Initial pruning was cancelled.");
-          }
           if (localRound % REPORT_EVERY == 0) {
             report.accept(
                 InitialPruningProgress.newBuilder()
@@ -209,12 +226,16 @@ final class LocalWork implements AutoCloseable {
                     .setDensity(density)
                     .build());
           }
+          return continues.test(localRound, secondsSince(start.get()));
         };
-    long start = System.nanoTime();
     long seed = run.definition().getSeed();
     try (InitialPruner pruner = new InitialPruner(run.architecture(), run.loss(), config)) {
       InitialPruner.Result result =
-          device.compute(() -> pruner.prune(samples, model.parameters(), cost, seed, progress));
+          device.compute(
+              () -> {
+                start.set(System.nanoTime());
+                return pruner.prune(samples, model.parameters(), cost, seed, progress);
+              });
       float[] delta = result.parameters();
       for (int i = 0; i < delta.length; i++) {
         delta[i] -= model.parameters()[i];
@@ -225,7 +246,7 @@ final class LocalWork implements AutoCloseable {
               model.maskVersion(),
               Math.min(stage.getSamples(), samples.size()),
               0,
-              (System.nanoTime() - start) / 1e9,
+              secondsSince(start.get()),
               model.mask().gather(delta),
               Optional.empty(),
               Optional.of(result.mask()),

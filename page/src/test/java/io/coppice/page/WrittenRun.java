@@ -1,5 +1,7 @@
 package io.coppice.page;
 
+import java.util.HashMap;
+import java.util.Map;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
@@ -40,6 +42,7 @@ final class WrittenRun implements AutoCloseable {
   private final Log log;
   private final RunDefinition run;
   private final RunState state;
+private final Map<String, Long> weights = new HashMap<>();
   private final TransactionalWriter writer;
   private final Random random = new Random(1);
   private MaskPublished mask;
@@ -92,6 +95,11 @@ final class WrittenRun implements AutoCloseable {
     ledger(new AgentAccepted(agent, NONE, 100, 100L, now()));
   }
 
+  /** Lets an agent train fewer steps from now on. */
+  void weigh(String agent, long weight) {
+    weights.put(agent, weight);
+  }
+
   void open() {
     ledger(state.opening(now()).orElseThrow());
   }
@@ -113,7 +121,7 @@ final class WrittenRun implements AutoCloseable {
             all ? CloseReason.ALL_REPORTED : CloseReason.DEADLINE,
             contributors.stream()
                 .sorted()
-                .map(id -> new Contributor(id, 100L, ByteBuffer.allocate(32)))
+                .map(id -> new Contributor(id, weights.getOrDefault(id, 100L), ByteBuffer.allocate(32)))
                 .toList(),
             UpdateShape.of(run, mask, state.progress().getImportance()),
             all ? now() : Instant.ofEpochMilli(state.progress().getDeadlineAt()),

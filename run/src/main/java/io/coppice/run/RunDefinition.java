@@ -14,11 +14,13 @@ import io.coppice.learning.nn.Shape;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
+import io.coppice.learning.training.InitialPruner;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
+import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Topic;
@@ -47,6 +49,9 @@ public record RunDefinition(
     ParameterLayout layout) {
 
   public static final int INITIAL_PRUNING_ROUND = -1;
+
+  /** Agents plan to be done after this share of a deadline. The rest is for surprises. */
+  public static final double WORKING_SHARE = 0.75;
 
   /** Brokers' clocks may differ by this much when a position is looked up by time. */
   public static final long CLOCK_SLACK_MILLIS = 60_000;
@@ -368,6 +373,18 @@ public record RunDefinition(
   public OptionalDouble fleetQuantile() {
     Double quantile = definition.getCost().getFleetQuantile();
     return quantile == null ? OptionalDouble.empty() : OptionalDouble.of(quantile);
+  }
+
+  /**
+   * Whether an agent gets through all local rounds of initial pruning before its deadline.
+   *
+   * @param roundSeconds what the local steps of a usual round take on its device
+   */
+  public boolean prunesInTime(double roundSeconds) {
+    InitialPruning stage = definition.getInitialPruning();
+    double steps = (double) stage.getMaxRounds() * InitialPruner.STEPS;
+    double seconds = roundSeconds * steps / definition.getTraining().getLocalSteps();
+    return seconds <= WORKING_SHARE * stage.getDeadlineMillis() / 1e3;
   }
 
   /** Reads a cost model from a record. */

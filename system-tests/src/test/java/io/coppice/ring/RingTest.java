@@ -6,10 +6,13 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.RunModel;
+import io.coppice.run.view.RunStatus;
+import io.coppice.run.view.RunView;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
@@ -103,6 +106,35 @@ class RingTest {
     RunModel newest = RunModel.newest(ring.kafka(), run).orElseThrow();
     assertThat(newest.round()).isEqualTo(run.lastRound());
     assertThat(newest.maskVersion()).isEqualTo(log.masks().size() - 1);
+  }
+
+  /** No device does this much work in time. */
+  @Test
+  void slowAgentsHandInWhatTheyHave() throws Exception {
+    int steps = 60_000;
+    int never = Integer.MAX_VALUE;
+    RunDefinition run =
+        ring.define(
+            TestRuns.tiny("weak", 2, new Participation(2, 2, 20L, null))
+                .setTraining(Definitions.training(steps, 1, 1e-3, 1.0))
+                .setInitialPruning(new InitialPruning(20, never, 500, 500, 0.0, 0.1, never, 3000L))
+                .build());
+    ring.startAgent(run, "agent-0");
+    ring.startAgent(run, "agent-1");
+    RunLog log = ring.finish(run);
+
+    assertThat(log.joins().stream().filter(join -> join.getCostProfile() != null))
+        .as("those that have offered initial pruning to others")
+        .isNotEmpty();
+    assertThat(log.closed()).hasSize(3);
+    assertThat(log.closed().getLast().getContributors())
+        .hasSize(2)
+        .allMatch(one -> one.getWeight() < steps);
+    try (RunView view = new RunView(ring.kafka(), run).readHistory()) {
+      assertThat(RunStatus.of(view).slow().values())
+          .hasSize(2)
+          .allMatch(text -> text.endsWith("of the steps of round 1"));
+    }
   }
 
   @Test

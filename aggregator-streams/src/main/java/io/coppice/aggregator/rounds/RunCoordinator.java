@@ -31,10 +31,12 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunCommands;
@@ -123,6 +125,8 @@ final class RunCoordinator {
   /** Digests of the last closed round's aggregates, by partition. */
   private final Table<AggregateDigests> digests;
 
+  private final PrunerChoice pruners;
+
   RunCoordinator(RunDefinition run, RunStore store, Ledger ledger, int shardPartitions) {
     this.run = run;
     this.store = store;
@@ -141,6 +145,7 @@ final class RunCoordinator {
     this.submissions = store.table("submission/" + id, UpdateSubmitted.class);
     this.checks = store.table("check/" + id, UpdateChecked.class);
     this.digests = store.table("digests/" + id, AggregateDigests.class);
+    this.pruners = new PrunerChoice(run, store.table("speed/" + id, CostProfile.class));
   }
 
   RunState state() {
@@ -206,7 +211,33 @@ final class RunCoordinator {
   }
 
   private void open(long at) {
-    state.opening(Instant.ofEpochMilli(at)).ifPresent(opened -> append(opened, at));
+    Optional<RoundOpened> opening = state.opening(Instant.ofEpochMilli(at));
+    if (isBeforeRounds()) {
+      opening.ifPresent(opened -> opened.setParticipants(List.of(nextPruner())));
+    }
+    opening.ifPresent(opened -> append(opened, at));
+  }
+
+  /** Whether initial pruning is still to be done. */
+  private boolean isBeforeRounds() {
+    return state.lastClosedRound() < RunDefinition.INITIAL_PRUNING_ROUND;
+  }
+
+  private String nextPruner() {
+    return pruners.choose(state.pruningTurns());
+  }
+
+  /** An agent that is too slow for initial pruning hands it over, if another may be faster. */
+  private void takeSpeed(AgentJoined joined, long at) {
+    String id = joined.getAgentId();
+    pruners.joined(id, joined.getCostProfile());
+    Participant asked = state.participants().get(id);
+    if (asked != null
+        && asked.getStatus() == Status.ASKED
+        && pruners.isTooSlow(id)
+        && !nextPruner().equals(id)) {
+      open(at);
+    }
   }
 
   private void closeOrAskMore(long at) {
@@ -228,6 +259,7 @@ final class RunCoordinator {
       if (state.round() == RunDefinition.INITIAL_PRUNING_ROUND) {
         rejectIncomplete(at);
         forgetAttempts();
+        pruners.missedDeadline(progress.getAsked());
       }
       open(at);
     }
@@ -470,6 +502,9 @@ final class RunCoordinator {
             joined.getMaxWeight(),
             Instant.ofEpochMilli(joinedAt)),
         at);
+    if (isBeforeRounds()) {
+      takeSpeed(joined, at);
+    }
   }
 
   void takeMask(MaskPublished next) throws UnusableRecordException {

@@ -115,6 +115,7 @@ public final class TakingPart implements AutoCloseable {
       }
       Set<String> now = new LinkedHashSet<>(agent.faults());
       now.addAll(keeper.faults());
+      now.addAll(agent.slowness());
       agent.phases().forEach((run, phase) -> text(phase).ifPresent(t -> now.add(run + " " + t)));
       now.stream().filter(Predicate.not(told::contains)).forEach(this::say);
       told = now;

@@ -37,7 +37,7 @@ import java.util.concurrent.CancellationException;
 public final class InitialPruner implements AutoCloseable {
 
   /** Steps of a local round, or fewer if there are fewer batches. */
-  private static final int STEPS = 10;
+  public static final int STEPS = 10;
 
   /**
    * How the stage runs, as a valid definition says. Counts are in local rounds.
@@ -79,9 +79,10 @@ public final class InitialPruner implements AutoCloseable {
      * @param trainAccuracy as last evaluated
      * @param decisions mask decisions so far
      * @param density fraction of prunable weights that is active
+     * @return whether to continue; otherwise the stage ends with the model as it is
      * @throws CancellationException to end the stage without a result
      */
-    void completed(int localRound, double trainAccuracy, int decisions, double density);
+    boolean completed(int localRound, double trainAccuracy, int decisions, double density);
   }
 
   /**
@@ -194,7 +195,9 @@ public final class InitialPruner implements AutoCloseable {
         if (start > 0 && (round - start) % config.decideEvery() == 0) {
           decide();
         }
-        progress.completed(round, accuracy, decisions, mask.density());
+        if (!progress.completed(round, accuracy, decisions, mask.density())) {
+          break;
+        }
       }
       network.store(parameters);
       return new Result(parameters, mask);

@@ -12,6 +12,7 @@ import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * An agent's part of a round: some steps of plain SGD from the model under its mask, as in PruneFL.
@@ -68,22 +69,40 @@ public final class LocalTrainer implements AutoCloseable {
       Mask mask,
       double learningRate,
       float[] importance) {
+    return train(data, sampleIndices, steps, model, mask, learningRate, importance, () -> true);
+  }
+
+  /**
+   * The same, but it may end early.
+   *
+   * @param hasTime asked before every step but the first
+   */
+  public LocalUpdate train(
+      Dataset data,
+      int[] sampleIndices,
+      int steps,
+      float[] model,
+      Mask mask,
+      double learningRate,
+      float[] importance,
+      BooleanSupplier hasTime) {
     check(data, sampleIndices, steps, model, importance);
     fitting.load(model, mask, importance != null);
     Network network = fitting.network();
     LabelledBatch batch = fitting.batch();
     Collect collect = importance == null ? Collect.NOTHING : Collect.GRADIENTS;
     double lossSum = 0;
-    for (int s = 0; s < steps; s++) {
-      batch.forward(data, sampleIndices, s * batchSize);
+    int done = 0;
+    for (; done == 0 || (done < steps && hasTime.getAsBoolean()); done++) {
+      batch.forward(data, sampleIndices, done * batchSize);
       lossSum += batch.lossSum();
       network.train(batch.logitGradient(), (float) learningRate, collect);
     }
-    long samples = (long) steps * batchSize;
+    long samples = (long) done * batchSize;
     if (importance != null) {
       network.addGradients(new GradientTarget(importance, true, samples));
     }
-    return new LocalUpdate(fitting.activeDelta(model), lossSum / samples);
+    return new LocalUpdate(fitting.activeDelta(model), lossSum / samples, done);
   }
 
   /** How the prunable layers were computed in the last round, in layout order. */

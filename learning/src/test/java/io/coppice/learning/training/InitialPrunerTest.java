@@ -154,6 +154,7 @@ class InitialPrunerTest {
                       (round, accuracy, decisions, density) -> {
                         rounds.add(round);
                         Thread.currentThread().interrupt();
+                        return true;
                       }))
           .isInstanceOf(CancellationException.class);
       assertThat(rounds).containsExactly(1);
@@ -161,10 +162,22 @@ class InitialPrunerTest {
   }
 
   @Test
+  void endsEarlyWithTheModelAsItIs() {
+    int rounds = firstDecision() + 1;
+    InitialPruner.Result expected = prune(withMaxRounds(rounds), new ArrayList<>());
+    try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG)) {
+      InitialPruner.Result result =
+          pruner.prune(data, initial, COST, SEED, (round, _, _, _) -> round < rounds);
+      assertThat(result.mask()).isEqualTo(expected.mask());
+      assertThat(result.parameters()).isEqualTo(expected.parameters());
+    }
+  }
+
+  @Test
   void rejectsTooFewSamples() {
     try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG)) {
       assertThatThrownBy(
-              () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (r, a, d, y) -> {}))
+              () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (r, a, d, y) -> true))
           .hasMessageContaining("needs a batch of 20 samples, not 19");
     }
   }

@@ -12,6 +12,7 @@ import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -80,6 +81,22 @@ class LocalTrainerTest {
       assertThat(second).isEqualTo(first);
     }
     assertThat(other).isEqualTo(kept);
+  }
+
+  @Test
+  void aRoundThatRunsOutOfTimeIsARoundOfFewerSteps() {
+    float[] importance = new float[model.length];
+    float[] expectedImportance = new float[model.length];
+    Iterator<Boolean> hasTime = List.of(true, false).iterator();
+    try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH)) {
+      LocalUpdate update =
+          trainer.train(data, indices, STEPS, model, mask, RATE, importance, hasTime::next);
+      LocalUpdate expected =
+          trainer.train(
+              data, Arrays.copyOf(indices, 2 * BATCH), 2, model, mask, RATE, expectedImportance);
+      assertThat(update).usingRecursiveComparison().isEqualTo(expected);
+      assertThat(importance).isEqualTo(expectedImportance);
+    }
   }
 
   @Test

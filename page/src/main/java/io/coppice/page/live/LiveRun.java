@@ -128,13 +128,7 @@ final class LiveRun {
       case LedgerEvent.Opened(var opened) -> open(opened);
       case LedgerEvent.Rejected(var rejected) -> reject(rejected, entry.timestamp());
       case LedgerEvent.Closed(var closed) -> close(closed, entry.timestamp());
-      case LedgerEvent.Accepted _,
-          LedgerEvent.KeeperJoined _,
-          LedgerEvent.Named _,
-          LedgerEvent.Stopped _,
-          LedgerEvent.Resumed _,
-          LedgerEvent.Excluded _,
-          LedgerEvent.Finished _ -> {}
+      default -> {}
     }
     for (String agentId : view.silent()) {
       Round round = change(view.newestRound().orElseThrow().getRound());
@@ -273,10 +267,11 @@ final class LiveRun {
     }
     json.put("lastRoundNumber", run().lastRound());
     view.openRound().ifPresent(open -> json.set("open", status(open)));
-    ObjectNode missing = (ObjectNode) json.get("missing");
-    json.put("missingNames", missing.size());
-    List<String> names = missing.propertyStream().map(Map.Entry::getKey).toList();
-    names.stream().skip(NAMED_AT_MOST).forEach(missing::remove);
+    for (String trouble : List.of("missing", "slow")) {
+      ObjectNode named = (ObjectNode) json.get(trouble);
+      json.put(trouble + "Names", named.size());
+      named.retain(named.propertyStream().map(Map.Entry::getKey).limit(NAMED_AT_MOST).toList());
+    }
     ArrayNode curve = json.putArray("curve");
     curve().forEach(curve::add);
     return json;

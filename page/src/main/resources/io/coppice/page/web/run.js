@@ -185,13 +185,15 @@ const seconds = (letter = ' ') => (letter === ' ' ? 0 : 2 ** ((letter.charCodeAt
 /** Agents that need attention now, even if an earlier round is pinned. */
 function troubles(live, status, { waiting }) {
   const missing = Object.entries(status.missing);
+  const slow = Object.entries(status.slow);
   const isWaiting = waiting?.round >= 0 && (waiting.missing.length > 0 || waiting.unblinding);
-  if (missing.length === 0 && !isWaiting) return nothing;
-  const more = status.missingNames - missing.length;
+  if (missing.length + slow.length === 0 && !isWaiting) return nothing;
+  const more = status.missingNames - missing.length + status.slowNames - slow.length;
   return html`
     <ul class="trouble">
       ${isWaiting ? html`<li class=${live.now() > waiting.deadlineAt ? '' : 'waiting'}>${waitingText(waiting, live.now())}</li>` : nothing}
       ${missing.map(([name, why]) => html`<li><strong>${name}</strong> ${why}</li>`)}
+      ${slow.map(([name, how]) => html`<li class="waiting"><strong>${name}</strong> ${how}</li>`)}
       ${more > 0 ? html`<li>${more} more</li>` : nothing}
     </ul>
   `;

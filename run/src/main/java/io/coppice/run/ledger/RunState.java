@@ -794,7 +794,7 @@ public final class RunState {
     }
     int round = lastClosedRound() + 1;
     boolean initial = round == RunDefinition.INITIAL_PRUNING_ROUND;
-    List<String> asked = initial ? List.of(nextForInitialPruning()) : participantsOf(round);
+    List<String> asked = initial ? List.of(pruningTurns().getFirst()) : participantsOf(round);
     if (asked.isEmpty() || (again && !initial && asked.size() == participants.size())) {
       return Optional.empty();
     }
@@ -812,18 +812,21 @@ public final class RunState {
             at.plusMillis(deadlineMillis)));
   }
 
-  /** Agents take turns: first that with the most samples, as its model suits the others best. */
-  private String nextForInitialPruning() {
+  /**
+   * Agents take turns at initial pruning: first that with the most samples, as its model suits the
+   * others best. The agent that was asked last comes last.
+   */
+  public List<String> pruningTurns() {
     Comparator<String> order =
         Comparator.<String>comparingInt(agentId -> -agents.get(agentId).getSampleCount())
             .thenComparing(Comparator.naturalOrder());
-    List<String> included =
-        agents.keySet().stream().filter(agentId -> !isExcluded(agentId)).sorted(order).toList();
     String before = progress.getAsked();
-    return included.stream()
-        .filter(agentId -> before == null || order.compare(agentId, before) > 0)
-        .findFirst()
-        .orElseGet(included::getFirst);
+    Comparator<String> hadTurn =
+        Comparator.comparing(id -> before != null && order.compare(id, before) <= 0);
+    return agents.keySet().stream()
+        .filter(id -> !isExcluded(id))
+        .sorted(hadTurn.thenComparing(order))
+        .toList();
   }
 
   /** Agents that a round may ask. */

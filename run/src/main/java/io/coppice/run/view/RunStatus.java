@@ -15,12 +15,15 @@ import java.util.TreeMap;
  * @param doing follows the run's name, such as {@code waits for agents: 2 of 4 have joined}
  * @param missing why agents and keepers are missing, by name, such as {@code has not joined}; empty
  *     once the run is finished
+ * @param slow by how much agents are slow, by name, such as {@code trained only 40 % of the steps
+ *     of round 7}
  * @param next what comes next, or what the operator can do, as a sentence; may be empty
  * @param versions the agents that have each version of Coppice, as a list for people
  */
 public record RunStatus(
     String doing,
     SortedMap<String, String> missing,
+    SortedMap<String, String> slow,
     String next,
     SortedMap<String, String> versions) {
 
@@ -38,7 +41,7 @@ public record RunStatus(
     SortedMap<String, String> versions = new TreeMap<>();
     run.versions()
         .forEach((version, agents) -> versions.put(version, Figures.list(agents, NAMED_AT_MOST)));
-    return new RunStatus(doing(run), missing(run), next(run), versions);
+    return new RunStatus(doing(run), missing(run), run.slow(), next(run), versions);
   }
 
   private static String doing(RunView run) {

@@ -105,6 +105,7 @@ public final class RunView implements AutoCloseable {
 
   private final List<UpdateRejected> newestRejections = new ArrayList<>();
 
+  private final SlowAgents slow;
   private CostModel cost;
   private InitialPruningProgress initialPruning;
 
@@ -148,6 +149,7 @@ public final class RunView implements AutoCloseable {
   public RunView(LogSerdes serdes, RunDefinition run, LogReader reader) {
     this.run = run;
     this.cost = run.cost();
+    this.slow = new SlowAgents(run);
     this.records = new RunRecords(serdes, run, new IgnoredLog());
     this.reader = reader;
   }
@@ -221,11 +223,13 @@ public final class RunView implements AutoCloseable {
     switch (event) {
       case LedgerEvent.Opened(var round) -> {
         opened = round;
+        slow.take(round);
         newestRejections.removeIf(rejected -> rejected.getRound() < round.getRound());
       }
       case LedgerEvent.Closed(var closed) -> {
         at(closed.getRound()).contributors = closed.getContributors().size();
         closed.getContributors().forEach(one -> troubles.remove(one.getAgentId()));
+        slow.take(closed, records.state().agents());
       }
       case LedgerEvent.Rejected(var rejected) -> {
         newestRejections.add(rejected);
@@ -287,6 +291,7 @@ public final class RunView implements AutoCloseable {
       }
       case AgentRound event -> {
         Round round = at(event.getRound());
+        slow.take(event, at);
         round.reports++;
         round.trainSeconds += event.getTrainSeconds();
         round.bytesUp += event.getBytesUp();
@@ -357,6 +362,11 @@ public final class RunView implements AutoCloseable {
   /** Why agents are in trouble, such as {@code has been silent since round 7}. */
   SortedMap<String, String> troubles() {
     return troubles;
+  }
+
+  /** How slow agents are, such as {@code trained only 40 % of the steps of round 7}. */
+  SortedMap<String, String> slow() {
+    return slow.of(agents().stream().filter(agent -> !excluded.containsKey(agent)).toList());
   }
 
   /** Agents that the definition names and that have not joined. */

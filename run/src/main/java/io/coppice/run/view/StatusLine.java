@@ -17,12 +17,19 @@ import java.util.stream.Collectors;
  */
 public record StatusLine(String label, String text) {
 
+  private static final int SLOW_AT_MOST = 5;
+
   /** Who takes part, how good the model is, and what a round takes. */
   public static List<StatusLine> of(RunView run) {
     List<StatusLine> lines = new ArrayList<>();
-    RunStatus.of(run)
-        .missing()
-        .forEach((name, why) -> lines.add(new StatusLine("missing", name + " " + why)));
+    RunStatus status = RunStatus.of(run);
+    status.missing().forEach((name, why) -> lines.add(new StatusLine("missing", name + " " + why)));
+    List<String> slow =
+        status.slow().entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
+    slow.stream().limit(SLOW_AT_MOST).forEach(text -> lines.add(new StatusLine("slow", text)));
+    if (slow.size() > SLOW_AT_MOST) {
+      lines.add(new StatusLine("slow", count(slow.size() - SLOW_AT_MOST) + " more"));
+    }
     if (!run.rejections().isEmpty()) {
       String reasons =
           run.rejections().entrySet().stream()

@@ -122,6 +122,48 @@ class RunViewTest {
     assertThat(RunStatus.of(view).missing()).isEmpty();
   }
 
+  @Test
+  void namesSlowAgentsUntilTheyKeepUp() {
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setTraining(Definitions.training(25, 10, 0.1, 1.0));
+    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    // All updates weigh 100. That is all that a, b and c have declared, but less than d has.
+    for (String agent : List.of("a", "b", "c", "d")) {
+      long most = agent.equals("d") ? 250 : 100;
+      ledger(view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 1, most, Instant.EPOCH));
+    }
+    MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
+    answer(view, "d", 0, 45_000); // metrics may be read before the ledger
+    ledger(view, state, state.opening(Instant.EPOCH).orElseThrow());
+    answer(view, "a", 0, 400);
+    answer(view, "b", 0, 500);
+    answer(view, "c", 0, 2_000);
+    answer(view, "stranger", 0, 99_000);
+    close(view, run, state, mask, 0);
+    String text =
+        "took 0:45 for round 0, 90 times as long as the median agent; it trained only 40 % of the steps of round 0";
+    assertThat(RunStatus.of(view).slow()).containsExactly(entry("d", text));
+    assertThat(StatusLine.of(view)).contains(new StatusLine("slow", "d " + text));
+    assertThat(RunJson.of(view).at("/slow/d").asText()).isEqualTo(text);
+
+    ledger(view, state, new AgentAccepted("d", ByteBuffer.allocate(0), 1, 100L, Instant.EPOCH));
+    ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(60)).orElseThrow());
+    answer(view, "d", 1, 60_600);
+    close(view, run, state, mask, 1);
+    assertThat(RunStatus.of(view).slow()).isEmpty();
+  }
+
+  private void answer(RunView view, String agent, int round, long at) {
+    MetricEntry metric = new MetricEntry("run", new AgentRound(round, agent, 0.0, 1L, 1L));
+    view.take(
+        new Entry(Topic.METRICS, 0, 0, at, "run", serdes.metrics.serialize("metrics", metric)));
+  }
+
   private void stayAway(RunView view, RunDefinition run, KeyPair keys) {
     Optional<PrivateKey> key = Optional.of(keys.getPrivate());
     take(

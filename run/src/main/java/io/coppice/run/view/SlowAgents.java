@@ -1,0 +1,102 @@
+package io.coppice.run.view;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Agent;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.UpdateWeights;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Who is slow, and by how much. Times are the brokers', so they include the link, and private runs
+ * have them, too.
+ */
+final class SlowAgents {
+
+  /** A slow agent takes this many times as long as the median. */
+  private static final double FACTOR = 3;
+
+  /** And this many seconds longer. Less is noise. */
+  private static final double SECONDS = 2;
+
+  private record Answer(int round, long at) {}
+
+  private final RunDefinition run;
+  private final Map<Integer, Long> openedAt = new HashMap<>();
+
+  /** The newest of each agent. */
+  private final Map<String, Answer> answers = new HashMap<>();
+
+  /** About agents whose newest update that counted had fewer steps. */
+  private final Map<String, String> shortened = new HashMap<>();
+
+  SlowAgents(RunDefinition run) {
+    this.run = run;
+  }
+
+  void take(RoundOpened opened) {
+    openedAt.putIfAbsent(opened.getRound(), opened.getOpenedAt().toEpochMilli());
+  }
+
+  void take(AgentRound report, long at) {
+    if (report.getRound() >= 0) {
+      answers.put(report.getAgentId(), new Answer(report.getRound(), at));
+    }
+  }
+
+  /** An update of fewer steps claims less weight than the agent has declared. */
+  void take(RoundClosed closed, Map<String, Agent> agents) {
+    boolean bySamples = run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES;
+    for (Contributor one : closed.getContributors()) {
+      Agent agent = agents.get(one.getAgentId());
+      long full =
+          Math.min(
+              agent.getMaxWeight(), bySamples ? agent.getSampleCount() : run.samplesPerRound());
+      shortened.remove(one.getAgentId());
+      if (closed.getRound() >= 0 && one.getWeight() < full) {
+        long percent = 100 * one.getWeight() / full;
+        shortened.put(
+            one.getAgentId(),
+            "trained only %d %% of the steps of round %d".formatted(percent, closed.getRound()));
+      }
+    }
+  }
+
+  /** What follows the name of each slow one of these agents. */
+  SortedMap<String, String> of(Iterable<String> agents) {
+    SortedMap<String, String> slow = new TreeMap<>();
+    Map<String, Double> delays = new HashMap<>();
+    for (String agent : agents) {
+      slow.compute(agent, (_, _) -> shortened.get(agent));
+      Answer answer = answers.get(agent);
+      if (answer != null && openedAt.containsKey(answer.round)) {
+        delays.put(agent, Math.max(1, answer.at - openedAt.get(answer.round)) / 1e3);
+      }
+    }
+    double median =
+        delays.values().stream()
+            .sorted()
+            .skip(Math.max(0, delays.size() - 1) / 2)
+            .findFirst()
+            .orElse(0.0);
+    delays.forEach(
+        (agent, delay) -> {
+          if (delay >= FACTOR * median && delay >= median + SECONDS) {
+            String text =
+                "took %s for round %d, %d times as long as the median agent"
+                    .formatted(
+                        Figures.duration(delay),
+                        answers.get(agent).round,
+                        Math.round(delay / median));
+            slow.merge(agent, text, (steps, time) -> time + "; it " + steps);
+          }
+        });
+    return slow;
+  }
+}
