@@ -52,7 +52,6 @@ public final class AggregatorTopology {
       Supplier<? extends UpdateLog> updateLogs,
       Telemetry telemetry) {
     Deserializer<byte[]> raw = new ByteArrayDeserializer();
-    Serializer<byte[]> key = new ByteArraySerializer();
     String closes = Topic.CLOSES.name(prefix);
     Topology topology = new Topology();
 
@@ -69,39 +68,13 @@ public final class AggregatorTopology {
                     ShardAggregator.DEFAULT_ROOM,
                     telemetry),
             "shard-inputs")
-        .addStateStore(ShardAggregator.store(), "shard-aggregator")
-        .addSink(
-            ShardAggregator.AGGREGATES,
-            Topic.AGGREGATES.name(prefix),
-            key,
-            serdes.aggregates,
-            byShard(),
-            "shard-aggregator")
-        .addSink(
-            ShardAggregator.IMPORTANCE,
-            Topic.IMPORTANCE.name(prefix),
-            key,
-            serdes.aggregates,
-            byShard(),
-            "shard-aggregator")
-        .addSink(
-            ShardAggregator.CHECKS,
-            Topic.CHECKS.name(prefix),
-            key,
-            serdes.checks,
-            "shard-aggregator")
-        .addSink(
-            ShardAggregator.DIGESTS,
-            Topic.DIGESTS.name(prefix),
-            key,
-            serdes.digests,
-            "shard-aggregator")
-        .addSink(
-            ShardAggregator.REJECTS,
-            Topic.REJECTS.name(prefix),
-            key,
-            serdes.rejects,
-            "shard-aggregator");
+        .addStateStore(ShardAggregator.store(), "shard-aggregator");
+    Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
+    shards.add(ShardAggregator.AGGREGATES, Topic.AGGREGATES, serdes.aggregates, byShard());
+    shards.add(ShardAggregator.IMPORTANCE, Topic.IMPORTANCE, serdes.aggregates, byShard());
+    shards.add(ShardAggregator.CHECKS, Topic.CHECKS, serdes.checks, null);
+    shards.add(ShardAggregator.DIGESTS, Topic.DIGESTS, serdes.digests, null);
+    shards.add(ShardAggregator.REJECTS, Topic.REJECTS, serdes.rejects, null);
 
     topology
         .addSource(
@@ -120,33 +93,29 @@ public final class AggregatorTopology {
             "round-coordinator",
             () -> new RoundCoordinator(serdes, prefix, partitions, telemetry),
             "run-inputs")
-        .addStateStore(RoundCoordinator.store(), "round-coordinator")
-        .addSink(
-            RoundCoordinator.ROUNDS,
-            Topic.ROUNDS.name(prefix),
-            key,
-            serdes.rounds,
-            "round-coordinator")
-        .addSink(
-            RoundCoordinator.CLOSES,
-            closes,
-            key,
-            serdes.closes,
-            toAllPartitions(),
-            "round-coordinator")
-        .addSink(
-            RoundCoordinator.TICKS,
-            Topic.TICKS.name(prefix),
-            key,
-            serdes.ticks,
-            "round-coordinator")
-        .addSink(
-            RoundCoordinator.REJECTS,
-            Topic.REJECTS.name(prefix),
-            key,
-            serdes.rejects,
-            "round-coordinator");
+        .addStateStore(RoundCoordinator.store(), "round-coordinator");
+    Sinks rounds = new Sinks(topology, prefix, "round-coordinator");
+    rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
+    rounds.add(RoundCoordinator.CLOSES, Topic.CLOSES, serdes.closes, toAllPartitions());
+    rounds.add(RoundCoordinator.TICKS, Topic.TICKS, serdes.ticks, null);
+    rounds.add(RoundCoordinator.REJECTS, Topic.REJECTS, serdes.rejects, null);
     return topology;
+  }
+
+  /** The outputs of a processor. */
+  private record Sinks(Topology topology, String prefix, String processor) {
+    /**
+     * @param partitioner null to partition by key
+     */
+    <V> void add(
+        String name, Topic topic, Serializer<V> values, StreamPartitioner<byte[], V> partitioner) {
+      Serializer<byte[]> keys = new ByteArraySerializer();
+      if (partitioner == null) {
+        topology.addSink(name, topic.name(prefix), keys, values, processor);
+      } else {
+        topology.addSink(name, topic.name(prefix), keys, values, partitioner, processor);
+      }
+    }
   }
 
   private static StreamPartitioner<byte[], AggregateShard> byShard() {
