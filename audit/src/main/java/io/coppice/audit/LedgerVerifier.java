@@ -275,17 +275,7 @@ final class LedgerVerifier implements AutoCloseable {
               when closed.getPreviousDigest().equals(state.progress().getLastDigest()) ->
               closed.getEventsDigest();
           case LedgerEvent.Finished(var end) -> end.getEventsDigest();
-          case LedgerEvent.Closed _,
-              LedgerEvent.Accepted _,
-              LedgerEvent.Joined _,
-              LedgerEvent.KeeperJoined _,
-              LedgerEvent.Opened _,
-              LedgerEvent.Rejected _,
-              LedgerEvent.Named _,
-              LedgerEvent.Stopped _,
-              LedgerEvent.Excluded _,
-              LedgerEvent.Resumed _ ->
-              state.progress().getEventsDigest();
+          default -> state.progress().getEventsDigest();
         };
     if (!claimed.equals(state.progress().getEventsDigest())) {
       throw Violation.at(

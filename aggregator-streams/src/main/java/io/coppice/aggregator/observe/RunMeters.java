@@ -132,14 +132,7 @@ final class RunMeters implements AutoCloseable {
       case LedgerEvent.Opened(var opened) -> opened(opened, at);
       case LedgerEvent.Closed(var done) -> closed(done, at);
       case LedgerEvent.Rejected(var refused) -> rejected(refused.getReason()).increment();
-      case LedgerEvent.Accepted _,
-          LedgerEvent.Joined _,
-          LedgerEvent.KeeperJoined _,
-          LedgerEvent.Named _,
-          LedgerEvent.Stopped _,
-          LedgerEvent.Excluded _,
-          LedgerEvent.Resumed _,
-          LedgerEvent.Finished _ -> {} // they show in the run's progress
+      default -> {} // they show in the run's progress
     }
   }
 

@@ -29,14 +29,7 @@ final class RoundClock {
         durations.put(closed.getRound(), Duration.between(start(closed), closed.getClosedAt()));
         ready = closed.getClosedAt();
       }
-      case LedgerEvent.Opened _,
-          LedgerEvent.Accepted _,
-          LedgerEvent.Rejected _,
-          LedgerEvent.KeeperJoined _,
-          LedgerEvent.Named _,
-          LedgerEvent.Stopped _,
-          LedgerEvent.Excluded _,
-          LedgerEvent.Finished _ -> {}
+      default -> {}
     }
   }
 
