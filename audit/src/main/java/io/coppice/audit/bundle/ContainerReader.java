@@ -119,20 +119,23 @@ final class ContainerReader implements Closeable {
     if (position == size) {
       return Optional.empty();
     }
+    Extent next = nextExtent();
+    ByteBuffer block = read(next.start, next.length + SYNC_BYTES);
+    if (!block.slice(next.length, SYNC_BYTES).equals(ByteBuffer.wrap(sync))) {
+      throw new IOException("the marker after the block differs from the file's marker");
+    }
+    position = next.start + next.length + SYNC_BYTES;
+    return Optional.of(new Block(next.count, block.array(), next.length));
+  }
+
+  /** Where the entries of a block are in the file. */
+  private record Extent(long count, long start, int length) {}
+
+  private Extent nextExtent() throws IOException {
     ByteBuffer header = blockHeader();
     long count = readLong(header);
     long length = readLong(header);
     long start = position + header.position();
-    check(count, length, start);
-    ByteBuffer block = read(start, (int) length + SYNC_BYTES);
-    if (!block.slice((int) length, SYNC_BYTES).equals(ByteBuffer.wrap(sync))) {
-      throw new IOException("the marker after the block differs from the file's marker");
-    }
-    position = start + length + SYNC_BYTES;
-    return Optional.of(new Block(count, block.array(), (int) length));
-  }
-
-  private void check(long count, long length, long start) throws IOException {
     if (length < 0 || length > MAX_BLOCK_BYTES) {
       throw new IOException(
           "a block claims " + length + " bytes; the maximum is " + MAX_BLOCK_BYTES);
@@ -143,6 +146,7 @@ final class ContainerReader implements Closeable {
     if (count < 0 || count > length) {
       throw new IOException("a block of " + length + " bytes claims " + count + " entries");
     }
+    return new Extent(count, start, (int) length);
   }
 
   /**
@@ -171,19 +175,15 @@ final class ContainerReader implements Closeable {
   long skipUpTo(long bound) throws IOException {
     long skipped = 0;
     while (position < size) {
-      ByteBuffer header = blockHeader();
-      long count = readLong(header);
-      long length = readLong(header);
-      long start = position + header.position();
-      check(count, length, start);
+      Extent next = nextExtent();
       long here = position;
-      position = start + length + SYNC_BYTES;
+      position = next.start + next.length + SYNC_BYTES;
       OptionalLong following = firstNumber();
       if (following.isEmpty() || following.getAsLong() > bound) {
         position = here;
         break;
       }
-      skipped += count;
+      skipped += next.count;
     }
     return skipped;
   }
