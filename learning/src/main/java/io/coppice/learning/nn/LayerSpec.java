@@ -7,6 +7,7 @@ import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.random.SplitMix64;
 import java.util.List;
 import java.util.function.DoubleSupplier;
+import java.util.stream.Stream;
 
 /**
  * What a layer is, not how it is computed: its parameters and the shape of its output. To add a
@@ -356,6 +357,9 @@ public sealed interface LayerSpec {
     public Scaling {
       factors = List.copyOf(factors);
       shifts = List.copyOf(shifts);
+      checkArgument(
+          Stream.concat(factors.stream(), shifts.stream()).allMatch(Float::isFinite),
+          "the network scales by a constant that is not finite, or divides by 0");
     }
 
     @Override

@@ -42,6 +42,9 @@ final class Attributes {
 
   double real(String name, double usual) {
     AttributeProto found = take(name, AttributeType.FLOAT);
+    if (found != null && Float.isNaN(found.getF())) {
+      throw refused(name, Float.NaN, "It must be a number.");
+    }
     return found == null ? usual : found.getF();
   }
 

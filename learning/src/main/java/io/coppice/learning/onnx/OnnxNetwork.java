@@ -58,25 +58,6 @@ public final class OnnxNetwork {
   /** What the graph reshapes, by the name of the result. */
   private final Map<String, GraphReader.Reshaped> reshapes;
 
-  private OnnxNetwork(
-      Map<String, String> metadata,
-      Graph graph,
-      ModelProto stored,
-      LayerStack stack,
-      Ending ending,
-      boolean binary,
-      List<Tensor.Origin> origins,
-      Map<String, GraphReader.Reshaped> reshapes) {
-    this.metadata = metadata;
-    this.graph = graph;
-    this.stored = stored;
-    this.stack = stack;
-    this.ending = ending;
-    this.binary = binary;
-    this.origins = origins;
-    this.reshapes = reshapes;
-  }
-
   /**
    * Reads a classifier from a file.
    *
@@ -94,7 +75,9 @@ public final class OnnxNetwork {
   /** Reads a file whose network may also predict a number. */
   public static OnnxNetwork readTrained(Path file) {
     try {
-      return of(OnnxSource.read(file), name(file));
+      OnnxNetwork network = new OnnxNetwork(OnnxSource.read(file), name(file));
+      network.parameters(); // refuses broken ones while the file's name is at hand
+      return network;
     } catch (DataFormatException e) {
       throw e;
     } catch (IllegalArgumentException e) {
@@ -139,8 +122,7 @@ public final class OnnxNetwork {
         MOST_GRAPH_BYTES,
         graph.remaining());
     try {
-      ModelProto model = ModelProto.parseFrom(graph.duplicate());
-      return of(model, model.getGraph().getName());
+      return of(ModelProto.parseFrom(graph.duplicate()));
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalArgumentException("This is not an ONNX graph.", e);
     } catch (ArithmeticException e) {
@@ -149,43 +131,43 @@ public final class OnnxNetwork {
   }
 
   static OnnxNetwork of(ModelProto model) {
-    return of(model, model.getGraph().getName());
+    return new OnnxNetwork(model, model.getGraph().getName());
   }
 
-  private static OnnxNetwork of(ModelProto file, String name) {
-    Map<String, String> metadata =
+  private OnnxNetwork(ModelProto file, String name) {
+    metadata =
         file.getMetadataPropsList().stream()
             .collect(
                 Collectors.toMap(
                     StringStringEntryProto::getKey, StringStringEntryProto::getValue, (a, b) -> a));
     ModelProto model = PreparationGraph.remove(file);
-    Graph graph = Graph.of(model);
+    graph = Graph.of(model);
     GraphReader.Result result = GraphReader.read(graph);
     Value output = result.output();
-    Ending ending = Ending.NONE;
     if (!result.softmax().isEmpty()) {
       ending = result.softmax().equals("Softmax") ? Ending.SOFTMAX : Ending.LOG_SOFTMAX;
       output = output.parent();
     } else if (SIGMOID.equals(output.layer())) {
       ending = Ending.SIGMOID;
       output = output.parent();
+    } else {
+      ending = Ending.NONE;
     }
     checkArgument(
         output.maps().positions() == 1,
         "A classifier ends in one value per class, not %s.",
         output.shape());
     List<LayerSpec> layers = new ArrayList<>(output.layersSince(result.input()));
-    boolean binary = output.maps().size() == 1 && !predictsNumber(metadata);
+    binary = output.maps().size() == 1 && !predictsNumber(metadata);
     if (binary) {
       layers.add(new LayerSpec.BinaryLogits());
     }
-    LayerStack stack = new LayerStack(result.input().maps(), layers);
-    List<Tensor.Origin> origins = origins(stack, result.origins());
+    stack = new LayerStack(result.input().maps(), layers);
+    origins = origins(stack, result.origins());
     Set<String> weights =
         origins.stream().map(Tensor.Origin::initializer).collect(Collectors.toSet());
-    ModelProto stored = StoredGraph.of(name, graph, model.getIrVersion(), result, weights);
-    return new OnnxNetwork(
-        metadata, graph, stored, stack, ending, binary, origins, result.reshapes());
+    stored = StoredGraph.of(name, graph, model.getIrVersion(), result, weights);
+    reshapes = result.reshapes();
   }
 
   private static List<Tensor.Origin> origins(
@@ -349,7 +331,7 @@ public final class OnnxNetwork {
   /**
    * The parameters in the file, in layout order.
    *
-   * @throws IllegalArgumentException if some are missing, or not float32
+   * @throws IllegalArgumentException if some are missing, not float32, or not finite
    */
   public float[] parameters() {
     origins.forEach(origin -> Tensor.floatCount(graph.constants().get(origin.initializer())));
@@ -361,6 +343,12 @@ public final class OnnxNetwork {
       int rows = tensor.shape().getFirst();
       int columns = tensor.size() / rows;
       for (int i = 0; i < values.length; i++) {
+        if (!Float.isFinite(values[i])
+            || (values[i] < 0 && tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE)) {
+          throw new IllegalArgumentException(
+              "Value %d of tensor \"%s\" is %s, so the network computes nothing: its training diverged, or the file is damaged."
+                  .formatted(i, source.getName(), values[i]));
+        }
         parameters[tensor.offset() + i] = values[inFile(i, rows, columns, origins.get(t))];
       }
     }

@@ -65,7 +65,12 @@ final class Tensor {
 
   private static double[] doubles(TensorProto proto) {
     Stored stored = Stored.of(proto);
-    return IntStream.range(0, stored.count()).mapToDouble(stored.values()).toArray();
+    double[] values = IntStream.range(0, stored.count()).mapToDouble(stored.values()).toArray();
+    checkArgument(
+        Arrays.stream(values).noneMatch(Double::isNaN),
+        "Tensor \"%s\" has a value that is NaN.",
+        proto.getName());
+    return values;
   }
 
   private static int size(List<Integer> shape) {
