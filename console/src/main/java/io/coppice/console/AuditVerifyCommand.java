@@ -122,7 +122,7 @@ final class AuditVerifyCommand extends Subcommand {
     double seconds = (System.nanoTime() - start) / 1e9;
     if (json) {
       ObjectNode document = result.json().put("seconds", seconds);
-      document.set("verdicts", rounds);
+      document.put("holds", result.holds() && faults.isEmpty()).set("verdicts", rounds);
       ArrayNode files = document.putArray("files");
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());

@@ -115,6 +115,7 @@ class AuditFilesTest {
     CommandRun document = audit("verify", "--bundle", copy, "--json");
     assertThat(JSON.readTree(document.out()).get("files").findValuesAsText("file"))
         .containsExactly("notes.txt");
+    assertThat(JSON.readTree(document.out()).get("holds").asBoolean()).isFalse();
     assertThat(document.exitCode()).isEqualTo(Coppice.FAILED);
     verifiesAllRunsIfNoneIsNamed();
   }

@@ -150,7 +150,11 @@ final class BundleCursor implements RecordCursor {
   }
 
   private static String reason(Exception cause) {
-    return cause.getMessage() == null ? "its bytes are not a record" : cause.getMessage();
+    // Avro's messages are about its own classes.
+    boolean isOwn =
+        cause.getStackTrace().length > 0
+            && cause.getStackTrace()[0].getClassName().startsWith("io.coppice.");
+    return isOwn && cause.getMessage() != null ? cause.getMessage() : "its bytes are not a record";
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.log.UnreadableLogException;
+import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -16,13 +17,16 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.DoubleConsumer;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The records of one run, read from a bundle. If the run starts from another run's mask, the bundle
@@ -118,6 +122,7 @@ public final class BundleEvidence implements EvidenceSource {
    *
    * @param progress receives the finished fraction, in [0, 1]
    * @return the files that differ from the manifest, and the manifest itself if its digest is wrong
+   *     or the records contradict it
    * @throws IOException if a file cannot be read
    */
   public List<FileFault> checkFiles(DoubleConsumer progress) throws IOException {
@@ -126,23 +131,59 @@ public final class BundleEvidence implements EvidenceSource {
       faults.add(
           new FileFault(BundleManifest.FILE, "has a digest that does not match its content"));
     }
-    long[] done = {0};
-    long all = Math.max(1, manifest.bytes());
+    AtomicLong done = new AtomicLong();
+    double all = Math.max(1, manifest.bytes());
     for (BundleFile file : manifest.files()) {
-      long before = done[0];
-      check(
-              file,
-              n -> {
-                done[0] += n;
-                progress.accept(Math.min(1, (double) done[0] / all));
-              })
+      check(file, n -> progress.accept(Math.min(1, done.addAndGet(n) / all)))
           .ifPresent(problem -> faults.add(new FileFault(file.name(), problem)));
-      done[0] = before + file.bytes();
     }
     for (String extra : extraFiles()) {
       faults.add(new FileFault(extra, "is not listed in " + BundleManifest.FILE));
     }
+    if (faults.isEmpty()) {
+      contradiction().ifPresent(what -> faults.add(new FileFault(BundleManifest.FILE, what)));
+    }
     return faults;
+  }
+
+  /** Anybody can compute the digest of a manifest, so what it says is compared with the records. */
+  private Optional<String> contradiction() {
+    LedgerHead[] head = {null};
+    try {
+      for (BundleFile file : manifest.files()) {
+        if (!offsetsFrom(file, 0, 1).equals(List.of(file.firstOffset()))
+            || !offsetsFrom(file, file.lastOffset(), 2).equals(List.of(file.lastOffset()))) {
+          return Optional.of("names other offsets than " + file.name() + " has");
+        }
+      }
+      Optional<RunDefinition> own = find(Optional.empty());
+      if (own.isEmpty()) { return Optional.empty(); // nobody finds a run to verify
+
+      }
+      forEach(
+          own.get(),
+          Topic.ROUNDS,
+          LedgerEntry.class,
+          (record, _) -> head[0] = LedgerHead.after(head[0], record, own.get()));
+    } catch (UnreadableLogException e) {
+      return Optional.of("does not fit the records: " + e.getMessage());
+    }
+    return Objects.equals(head[0], manifest.head())
+        ? Optional.empty()
+        : Optional.of(
+            "says that the ledger ends with %s, but it ends with %s"
+                .formatted(LedgerHead.text(manifest.head()), LedgerHead.text(head[0])));
+  }
+
+  /** A cursor that reaches the end of its file also checks the number of records. */
+  private List<Long> offsetsFrom(BundleFile file, long from, int most) {
+    try (RecordCursor records = new BundleCursor(directory, file, _ -> true, from)) {
+      return Stream.generate(records::next)
+          .limit(most)
+          .flatMap(Optional::stream)
+          .map(LogRecord::offset)
+          .toList();
+    }
   }
 
   private Optional<String> check(BundleFile file, IntConsumer read) throws IOException {

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.SerializationFeature;
@@ -22,10 +23,13 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -96,6 +100,14 @@ public record BundleManifest(
           topic.suffix());
     }
     files = List.copyOf(files);
+    Set<String> names = new HashSet<>();
+    for (BundleFile file : files) {
+      boolean exists =
+          file.partition() >= 0 && file.partition() < partitions.getOrDefault(file.topic(), 0);
+      checkArgument(
+          exists && !file.topic().isInternal(), "the log has no partition for %s", file.name());
+      checkArgument(names.add(file.name()), "it lists %s twice", file.name());
+    }
   }
 
   /** A manifest with the digest of its content. */
@@ -108,19 +120,11 @@ public record BundleManifest(
       LedgerHead head,
       List<BundleFile> files) {
     String time = exported.toString();
-    BundleManifest open =
-        new BundleManifest(FORMAT, VERSION, coppice, runId, time, log, head, partitions, files, "");
-    return new BundleManifest(
-        FORMAT,
-        VERSION,
-        coppice,
-        runId,
-        time,
-        log,
-        head,
-        partitions,
-        files,
-        open.digestOfContent());
+    Function<String, BundleManifest> with =
+        digest ->
+            new BundleManifest(
+                FORMAT, VERSION, coppice, runId, time, log, head, partitions, files, digest);
+    return with.apply(with.apply("").digestOfContent());
   }
 
   /**
@@ -146,7 +150,11 @@ public record BundleManifest(
       String problem =
           e.getCause() instanceof IllegalArgumentException cause
               ? cause.getMessage()
-              : e.getOriginalMessage().replaceFirst("; .*", "");
+              : e instanceof JsonMappingException wrong && !wrong.getPath().isEmpty()
+                  ? "'"
+                      + wrong.getPath().getLast().getFieldName()
+                      + "' is missing, unknown or of the wrong type"
+                  : "it is damaged, incomplete, or has a field twice";
       throw new BundleFormatException(e, file + " is not a manifest: " + problem + ".");
     } catch (IOException e) {
       throw new BundleFormatException(e, file + " cannot be read: " + e.getMessage() + ".");

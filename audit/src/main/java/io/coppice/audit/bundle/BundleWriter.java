@@ -1,14 +1,11 @@
 package io.coppice.audit.bundle;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.user.Digests;
 import io.coppice.schemas.AggregateShard;
-import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.StartMask;
@@ -181,27 +178,7 @@ public final class BundleWriter {
       if (record.topic() == Topic.ROUNDS) {
         lastOfLedger = record.offset();
       }
-      if (record.value() instanceof LedgerEntry entry) {
-        switch (LedgerEvent.of(entry)) {
-          case LedgerEvent.Closed(var closed) ->
-              head = new LedgerHead(closed.getRound(), Digests.hex(closed.getDigest()), false);
-          case LedgerEvent.Finished(var finished) ->
-              head =
-                  new LedgerHead(
-                      head == null ? run.firstRound() - 1 : head.round(),
-                      Digests.hex(finished.getDigest()),
-                      true);
-          case LedgerEvent.Accepted _,
-              LedgerEvent.Joined _,
-              LedgerEvent.KeeperJoined _,
-              LedgerEvent.Opened _,
-              LedgerEvent.Rejected _,
-              LedgerEvent.Named _,
-              LedgerEvent.Stopped _,
-              LedgerEvent.Excluded _,
-              LedgerEvent.Resumed _ -> {}
-        }
-      }
+      head = LedgerHead.after(head, record, run);
     }
 
     /** Whether a record is an aggregate of a round that closed after the ledger was copied. */

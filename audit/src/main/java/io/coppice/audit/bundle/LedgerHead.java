@@ -1,5 +1,12 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.LogRecord;
+import io.coppice.run.user.Digests;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RunFinished;
+
 /**
  * The end of a run's ledger. Its digest commits to everything before it.
  *
@@ -9,4 +16,29 @@ package io.coppice.audit.bundle;
  * @param finished whether the run is finished; otherwise more rounds may have followed after the
  *     export
  */
-public record LedgerHead(int round, String digest, boolean finished) {}
+public record LedgerHead(int round, String digest, boolean finished) {
+
+  /**
+   * The end after one more record.
+   *
+   * @param head null if no round was closed
+   */
+  static LedgerHead after(LedgerHead head, LogRecord record, RunDefinition run) {
+    return switch (record.value() instanceof LedgerEntry entry ? entry.getEvent() : null) {
+      case RoundClosed closed ->
+          new LedgerHead(closed.getRound(), Digests.hex(closed.getDigest()), false);
+      case RunFinished end ->
+          new LedgerHead(
+              head == null ? run.firstRound() - 1 : head.round, Digests.hex(end.getDigest()), true);
+      case null, default -> head;
+    };
+  }
+
+  /** For people; the head may be null. */
+  static String text(LedgerHead head) {
+    return head == null
+        ? "no closed round"
+        : "round %d, %s, digest %s"
+            .formatted(head.round, head.finished ? "finished" : "unfinished", head.digest);
+  }
+}

@@ -3,18 +3,23 @@ package io.coppice.audit.bundle;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.audit.records.SmallRun;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.StartMask;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
+import java.io.File;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -184,6 +189,41 @@ class BundleWriterTest {
             "manifest.json", "runs-0.avro", "aggregates-1.avro", "masks-0.avro", "notes.txt");
   }
 
+  /** Each manifest has the right digest, as its forger can compute that. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          /ledger   | round       | 7        | ledger ends with round 7, unfinished
+          /ledger   | finished    | true     | ledger ends with round 0, finished
+          /ledger   | digest      | "00ff"   | digest 00ff, but it ends with round 0
+          ''        | ledger      | null     | ledger ends with no closed round, but
+          /files/1  | records     | 99       | the file ends after
+          /files/1  | firstOffset | 999      | names other offsets than
+          /files/1  | lastOffset  | 999      | names other offsets than
+          /files/1  | lastOffset  | -1       | names other offsets than
+          """)
+  void namesWhatTheRecordsContradict(String place, String field, String value, String complaint)
+      throws IOException {
+    write(run.run());
+    ObjectMapper mapper = new ObjectMapper();
+    File manifest = bundle.resolve("manifest.json").toFile();
+    ObjectNode json = (ObjectNode) mapper.readTree(manifest);
+    ((ObjectNode) json.at(place)).set(field, mapper.readTree(value));
+    mapper.writeValue(manifest, json);
+    byte[] content = BundleManifest.read(bundle).content().getBytes(StandardCharsets.UTF_8);
+    mapper.writeValue(
+        manifest,
+        json.put("digest", HexFormat.of().formatHex(ContentDigest.newSha256().digest(content))));
+
+    assertThat(BundleEvidence.open(bundle).checkFiles(f -> {}))
+        .singleElement()
+        .asString()
+        .startsWith("manifest.json")
+        .contains(complaint);
+  }
+
   @Test
   void digestCoversTheDocumentedText() throws IOException {
     BundleManifest manifest = write(run.run());
@@ -209,10 +249,11 @@ class BundleWriterTest {
           coppice-evidence  | chopped-evidence   | has format "chopped-evidence-bundle", version 1
           "run" : "run"     | "run" : "Run!"     | 'Run!' is not a run id
           masks-0.avro      | ../secret          | ../secret should be masks-0.avro
-          "masks" : 1       | "masques" : 1      | from String "masques"
+          "masks" : 1       | "masques" : 1      | 'topics' is missing, unknown or of the wrong type
           "masks" : 1,      |                    | topic masks has no partitions
+          "aggregates" : 3  | "aggregates" : 1   | the log has no partition for aggregates-1.avro
           "records" : 1     | "records" : -1     | has -1 records
-          "files" :         | "x" : 1, "files" :         | Unrecognized field "x"
+          "files" :         | "x" : 1, "files" :         | 'x' is missing, unknown or of the wrong type
           "somewhere"       | "else\\nelsewhere" | elsewhere' is not one line of text
           {                 | [                  | is not a manifest:
           """)
