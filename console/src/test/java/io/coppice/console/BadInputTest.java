@@ -191,8 +191,8 @@ class BadInputTest {
           """
           prune TMP/none.json                    | There is no file TMP/none.json.
           prune TMP                              | TMP cannot be read: Is a directory.
-          prune TMP/file                         | TMP/file is not JSON: Unrecognized token 'x': was expecting (JSON String, Number, Array, Object or token 'null', 'true' or 'false') in line 1.
-          prune TMP/unclosed.json                | TMP/unclosed.json is not JSON: Unexpected end-of-input: expected close marker for Array in line 1.
+          prune TMP/file                         | TMP/file is not JSON: it breaks off, or has a mistake, in line 1.
+          prune TMP/unclosed.json                | TMP/unclosed.json is not JSON: it breaks off, or has a mistake, in line 1.
           prune TMP/empty.json                   | TMP/empty.json: the field layers is missing; it must be a list of objects.
           tail nothing --dir TMP                 | There is no topic 'nothing'; choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
           tail rounds masks ticks --dir TMP      | There is no topic 'ticks'; choose from runs, commands, agents, updates, submissions, rounds, aggregates, importance, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Files from strangers end in one sentence, and never control the terminal. */
 class HostileFilesTest {
@@ -35,9 +36,25 @@ class HostileFilesTest {
           yaml-holds-itself   | data.yaml cannot be read as YAML: it repeats a list or group by its name; write it out.
           type-too-wide.npz   | x has the type f99999999999; it must have numbers, texts, or True and False.
           long-class.parquet  | it has too many values, or too long texts.
+          never-ends.parquet  | write it again, with snappy, gzip or zstd.
+          endless-rows.parquet | rows, but has more or fewer.
           """)
   void brokenDataIsRefused(Path file, String sentence) {
     refuses(sentence, "data", "check", FILES.resolve(file).toString());
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "model check FILE",
+        "predict --data ../data/mnist --model FILE",
+        "model export --out net.c --model FILE",
+        "run start --dry-run --model FILE"
+      })
+  void weightsThatAreNotNumbersAreNamed(String command) {
+    refuses(
+        "is NaN, so the network computes nothing: its training diverged, or the file is damaged.",
+        command.replace("FILE", FILES.resolve("nan-weights.onnx").toString()).split(" "));
   }
 
   @Test
@@ -121,17 +138,7 @@ class HostileFilesTest {
         .contains("ill\\u001b[31m\\u009b2J\\u001b]0;owned\\u0007");
   }
 
-  @Test
-  void modelWithoutNumbersIsNoModel() {
-    assertThat(
-            plain(
-                "predict",
-                "--batch=1",
-                "--images=10",
-                "--data=../data/mnist",
-                "--model=" + FILES.resolve("nan-weights.onnx")))
-        .contains("Warning: 7,850 of its parameters are not numbers, so it predicts nothing");
-  }
+
 
   @Test
   void modelThatClaimsMoreThanItHasIsRefused() throws IOException {

@@ -7,7 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.CheckedInputStream;
 import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
 
 /** Files of data sets, plain or gzip. */
 final class DataFiles {
@@ -42,6 +45,13 @@ final class DataFiles {
     } catch (IOException e) {
       raw.close();
       throw e;
+    }
+  }
+
+  /** ZipFile does not compare checksums, so a changed byte would become a wrong number. */
+  static void checkSum(CheckedInputStream whole, ZipEntry entry) throws ZipException {
+    if (whole.getChecksum().getValue() != entry.getCrc()) {
+      throw new ZipException("wrong checksum of " + entry.getName());
     }
   }
 

@@ -5,7 +5,9 @@ import static io.coppice.learning.Preconditions.format;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.EOFException;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
+import java.util.zip.ZipException;
 
 /** A file has the wrong content. The message is one sentence for the user and names the file. */
 public final class DataFormatException extends IllegalArgumentException {
@@ -39,13 +41,21 @@ public final class DataFormatException extends IllegalArgumentException {
           case NoSuchFileException _ -> "There is no file " + where + ".";
           case EOFException _ -> where + " is truncated.";
           case JsonProcessingException wrong ->
-              String.format(
-                  "%s is not JSON: %s in line %d.",
-                  where,
-                  // The rest is about Jackson's own settings.
-                  wrong.getOriginalMessage().replaceFirst(" \\(start marker at .*", ""),
-                  wrong.getLocation() == null ? 1 : wrong.getLocation().getLineNr());
-          default -> where + " cannot be read: " + e.getMessage() + ".";
+              where
+                  + " is not JSON: it breaks off, or has a mistake, in line "
+                  + (wrong.getLocation() == null ? 1 : wrong.getLocation().getLineNr())
+                  + ".";
+          case AccessDeniedException _ -> where + " cannot be read: there is no permission.";
+          // Errors of the operating system have no cause, and tell people what to do.
+          default ->
+              e instanceof ZipException || e.getCause() != null
+                  ? damaged(where)
+                  : where + " cannot be read: " + e.getMessage() + ".";
         });
+  }
+
+  /** What libraries say about broken files helps nobody. */
+  static String damaged(String where) {
+    return where + " is damaged, or has another format than its name says; copy or write it again.";
   }
 }

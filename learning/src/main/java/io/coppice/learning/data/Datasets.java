@@ -132,8 +132,7 @@ public final class Datasets {
     } catch (RuntimeException | StackOverflowError e) {
       throw e.getCause() instanceof IOException cause
           ? DataFormatException.unreadable(path.toString(), cause)
-          : new DataFormatException(
-              e, path + " is broken: " + e.toString().lines().findFirst().orElseThrow() + ".");
+          : new DataFormatException(e, DataFormatException.damaged(path.toString()));
     }
   }
 

@@ -6,11 +6,16 @@ import java.io.UncheckedIOException;
 import java.math.BigDecimal;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 import org.dhatim.fastexcel.reader.Cell;
 import org.dhatim.fastexcel.reader.ReadableWorkbook;
 import org.dhatim.fastexcel.reader.ReadingOptions;
@@ -21,6 +26,7 @@ import org.dhatim.fastexcel.reader.Sheet;
 record ExcelSheet(Path file, String name) implements Lines {
 
   private static final int MOST_COLUMNS = 16_384;
+  private static final double MOST_BYTES = 4e9;
 
   private static final byte[] ZIP = {'P', 'K', 3, 4};
 
@@ -36,6 +42,7 @@ record ExcelSheet(Path file, String name) implements Lines {
 
   /** The first sheet with a table. */
   static ExcelSheet first(Path file, Notes notes) throws IOException {
+    checkSums(file);
     try (ReadableWorkbook book = open(file)) {
       List<Sheet> sheets = book.getSheets().toList();
       String first =
@@ -50,6 +57,21 @@ record ExcelSheet(Path file, String name) implements Lines {
         notes.add("%s: Only the sheet '%s' is read, not %s.", file, first, DataSpec.listed(others));
       }
       return new ExcelSheet(file, first);
+    }
+  }
+
+  private static void checkSums(Path file) throws IOException {
+    try (ZipFile zip = new ZipFile(file.toFile())) {
+      if (zip.stream().mapToDouble(ZipEntry::getSize).sum() > MOST_BYTES) {
+        throw new DataFormatException("%s unpacks to more than 4 GB; save it as CSV.", file);
+      }
+      for (ZipEntry entry : Collections.list(zip.entries())) {
+        try (CheckedInputStream in =
+            new CheckedInputStream(zip.getInputStream(entry), new CRC32())) {
+          in.skipNBytes(entry.getSize());
+          DataFiles.checkSum(in, entry);
+        }
+      }
     }
   }
 

@@ -5,7 +5,9 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;
-import java.util.zip.ZipException;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 
 /**
@@ -30,8 +32,14 @@ public record NumpyArrays(Path where, List<String> names, Function<String, Numpy
 
   /** Closing the archive closes the entry's stream. */
   private static NumpyArray entry(ZipFile zip, String name) throws IOException {
-    return new NumpyArray(
-        zip.getInputStream(zip.getEntry(name + ".npy")), zip.getName() + ": " + name);
+    ZipEntry entry = zip.getEntry(name + ".npy");
+    if (entry == null) {
+      throw new DataFormatException("%s: %s is not a NumPy array.", zip.getName(), name);
+    }
+    CheckedInputStream in = new CheckedInputStream(zip.getInputStream(entry), new CRC32());
+    NumpyArray array = new NumpyArray(in, zip.getName() + ": " + name);
+    DataFiles.checkSum(in, entry);
+    return array;
   }
 
   private interface Reading<T> {
@@ -41,9 +49,7 @@ public record NumpyArrays(Path where, List<String> names, Function<String, Numpy
   private static <T> T read(Path archive, Reading<T> reading) {
     try (ZipFile zip = new ZipFile(archive.toFile())) {
       return reading.from(zip);
-    } catch (ZipException e) {
-      throw new DataFormatException(
-          e, "%s is no archive of NumPy arrays: %s.", archive, e.getMessage());
+
     } catch (IOException e) {
       throw DataFormatException.unreadable(archive.toString(), e);
     }

@@ -12,8 +12,11 @@ import dev.hardwood.row.PqStruct;
 import dev.hardwood.schema.SchemaNode;
 import dev.hardwood.schema.SchemaNode.PrimitiveNode;
 import java.io.ByteArrayInputStream;
+import java.io.EOFException;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -21,6 +24,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.IntStream;
@@ -96,6 +100,42 @@ final class ParquetReader {
     }
   }
 
+  /**
+   * If a page claims more bytes than its column has, the library asks for 0 more bytes forever. It
+   * does so in a thread of its own that nobody can interrupt, so the file itself has to refuse.
+   */
+  private record Guarded(InputFile file, AtomicInteger emptyReads) implements InputFile {
+    private static final int MOST_EMPTY_READS = 100_000;
+
+    @Override
+    public ByteBuffer readRange(long offset, int length) throws IOException {
+      if (length == 0 && emptyReads.incrementAndGet() > MOST_EMPTY_READS) {
+        throw new EOFException();
+      }
+      return file.readRange(offset, length);
+    }
+
+    @Override
+    public void open() throws IOException {
+      file.open();
+    }
+
+    @Override
+    public long length() throws IOException {
+      return file.length();
+    }
+
+    @Override
+    public String name() {
+      return file.name();
+    }
+
+    @Override
+    public void close() throws IOException {
+      file.close();
+    }
+  }
+
   private ParquetReader() {}
 
   /**
@@ -104,12 +144,14 @@ final class ParquetReader {
    * @throws DataFormatException naming file, row and column of what is wrong
    */
   static void read(Path file, TableOptions options, Table table) {
-    try (ParquetFileReader reader = ParquetFileReader.open(InputFile.of(file));
+    try (ParquetFileReader reader =
+            ParquetFileReader.open(new Guarded(InputFile.of(file), new AtomicInteger()));
         RowReader rows = reader.rowReader()) {
-      List<SchemaNode> nodes = reader.getFileSchema().getRootNode().children();
+      long claimed = reader.getFileMetaData().numRows();
+List<SchemaNode> nodes = reader.getFileSchema().getRootNode().children();
       DataFiles.checkSize(
           file.toString(),
-          (double) Float.BYTES * nodes.size() * reader.getFileMetaData().numRows());
+          (double) Float.BYTES * Math.max(1, nodes.size()) * claimed);
       Map<String, Object> samples =
           samples(reader, nodes.stream().filter(ParquetReader::mayHoldSeveral).toList());
       Optional<String> picture =
@@ -127,17 +169,22 @@ final class ParquetReader {
           sources.add(source(nodes.get(i), isIgnored ? -1 : i, sample, reader, table));
         }
       }
-      read(file, rows, picture, sources, table);
-    } catch (IOException e) {
+      if (read(file, rows, claimed, picture, sources, table) != claimed || rows.hasNext()) {
+        throw new DataFormatException(
+            "%s is damaged: it says that it has %,d rows, but has more or fewer.", file, claimed);
+      }
+    } catch (FileSystemException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     } catch (DataFormatException e) {
       throw e;
-    } catch (RuntimeException e) {
+    } catch (IOException | RuntimeException e) {
       Throwable cause = cause(e);
       throw cause instanceof OutOfMemoryError memory
           ? DataFormatException.tooLarge(file.toString(), memory)
           : new DataFormatException(
-              e, "%s cannot be read as Parquet: %s.", file, cause.getMessage());
+              e,
+              "%s is damaged, or a kind of Parquet that Coppice cannot read; write it again, with snappy, gzip or zstd.",
+              file);
     }
   }
 
@@ -156,7 +203,8 @@ final class ParquetReader {
   private static Map<String, Object> samples(ParquetFileReader reader, List<SchemaNode> nodes) {
     Map<String, Object> samples = new HashMap<>();
     try (RowReader rows = reader.rowReader()) {
-      while (samples.size() < nodes.size() && rows.hasNext()) {
+      long left = reader.getFileMetaData().numRows();
+while (left-- > 0 && samples.size() < nodes.size() && rows.hasNext()) {
         rows.next();
         for (SchemaNode node : nodes) {
           Object value = rows.getValue(node.name());
@@ -222,12 +270,14 @@ final class ParquetReader {
     }
   }
 
-  private static void read(
-      Path file, RowReader rows, Optional<String> picture, List<Source> sources, Table table) {
+  /** Returns the number of rows. Those of a damaged file may never end. */
+  private static int read(
+      Path file, RowReader rows, long most, Optional<String> picture, List<Source> sources, Table table) {
     List<String> names = sources.stream().flatMap(source -> source.names.stream()).toList();
     table.begin(file, file + ": row ", names);
     List<Object> cells = new ArrayList<>();
-    for (int row = 1; rows.hasNext(); row++) {
+    int row = 1;
+    for (; row <= most && rows.hasNext(); row++) {
       rows.next();
       cells.clear();
       String place = file + ": row " + row;
@@ -244,6 +294,7 @@ final class ParquetReader {
       }
       table.endRow(row);
     }
+    return row - 1;
   }
 
   /** The file in a cell; empty if there is none. */

@@ -130,7 +130,10 @@ record PictureFile(String name, Content content) {
     } catch (IOException | RuntimeException e) { // decoders throw anything at broken files
       boolean isCutOff = isEnd(e) || warnings.stream().anyMatch(PictureFile::isDamage);
       throw new UnusableException(
-          this, isCutOff ? "ends too early" : "cannot be decoded: " + message(e));
+          this,
+          isCutOff
+              ? "ends too early"
+              : "is damaged, or a kind of picture that Coppice cannot decode");
     }
   }
 
