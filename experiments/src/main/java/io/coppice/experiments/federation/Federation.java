@@ -1,5 +1,6 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.run.user.Figures;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -267,9 +268,11 @@ public final class Federation implements AutoCloseable {
           },
           out);
       for (AgentRunner agent : agents) {
-        agent.join();
+        agent.join(); }
+      if (view.shortenedUpdates() > 0) {
+        out.printf("%s had fewer steps, to be in time. A longer agents.deadline avoids that.%n", Figures.count(view.shortenedUpdates(), "update"));
       }
-    } finally {
+} finally {
       Thread.interrupted(); // otherwise nobody would wait for the agents
       agents.forEach(AgentRunner::stop);
       agents.forEach(AgentRunner::close);

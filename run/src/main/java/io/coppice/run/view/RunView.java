@@ -369,6 +369,11 @@ public final class RunView implements AutoCloseable {
     return slow.of(agents().stream().filter(agent -> !excluded.containsKey(agent)).toList());
   }
 
+  /** Updates that counted with fewer steps than the definition asks for. */
+  public int shortenedUpdates() {
+    return slow.shortenedUpdates();
+  }
+
   /** Agents that the definition names and that have not joined. */
   List<String> missingAgents() {
     List<TrustedKey> named = run.definition().getTrustedKeys();

@@ -36,7 +36,9 @@ final class SlowAgents {
   /** About agents whose newest update that counted had fewer steps. */
   private final Map<String, String> shortened = new HashMap<>();
 
-  SlowAgents(RunDefinition run) {
+  private int shortenedUpdates;
+
+SlowAgents(RunDefinition run) {
     this.run = run;
   }
 
@@ -60,7 +62,8 @@ final class SlowAgents {
               agent.getMaxWeight(), bySamples ? agent.getSampleCount() : run.samplesPerRound());
       shortened.remove(one.getAgentId());
       if (closed.getRound() >= 0 && one.getWeight() < full) {
-        long percent = 100 * one.getWeight() / full;
+        shortenedUpdates++;
+long percent = 100 * one.getWeight() / full;
         shortened.put(
             one.getAgentId(),
             "trained only %d %% of the steps of round %d".formatted(percent, closed.getRound()));
@@ -68,7 +71,11 @@ final class SlowAgents {
     }
   }
 
-  /** What follows the name of each slow one of these agents. */
+  int shortenedUpdates() {
+return shortenedUpdates;
+}
+
+/** What follows the name of each slow one of these agents. */
   SortedMap<String, String> of(Iterable<String> agents) {
     SortedMap<String, String> slow = new TreeMap<>();
     Map<String, Double> delays = new HashMap<>();
