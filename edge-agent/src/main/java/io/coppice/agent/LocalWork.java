@@ -165,7 +165,7 @@ final class LocalWork implements AutoCloseable {
 
   private Optional<ProbeLosses> probe(RunModel model, int[] samples) throws InterruptedException {
     Double density = model.published().getProbeDensity();
-    if (density == null) {
+    if (density == null || run.isPrivate()) { // a forged mask must not make it publish losses
       return Optional.empty();
     }
     if (probe == null) {
