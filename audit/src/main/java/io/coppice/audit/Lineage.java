@@ -41,6 +41,11 @@ public final class Lineage {
     if (!earlier.isPrivate()) {
       return Optional.of(sentence(run, "that run is open, so anybody may have made its weights"));
     }
+    if (earlier.hasNoise()) {
+      return Optional.of(
+          sentence(
+              run, "that run had noise, so partners accepted any weights; keep privacy.epsilon"));
+    }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       return check(evidence, run, earlier, 1).map(why -> sentence(run, why));
     } catch (Violation found) {

@@ -42,13 +42,16 @@ public final class Owner {
 
   /** What speaks against a private run. An answer of the owner can change it. */
   public Optional<Objection> toRun(Log log, RunDefinition run) throws InterruptedException {
-    Optional<Objection> partners = objection(run, run.partners(), agreements.toRun(run.partners()));
+    Set<Partner> all = run.partners();
+    Optional<Objection> partners =
+        objection(
+            run, all, run.hasNoise() ? agreements.toRunWithNoise(all) : agreements.toRun(all));
     return partners.isPresent() ? partners : toDefinition(log, run);
   }
 
   /** The same for the partners that have contributed to a round. */
   public Optional<Objection> toSum(RunDefinition run, Set<Partner> partners) {
-    return objection(run, partners, agreements.toSum(partners));
+    return run.hasNoise() ? Optional.empty() : objection(run, partners, agreements.toSum(partners));
   }
 
   private static Optional<Objection> objection(
@@ -68,6 +71,7 @@ public final class Owner {
     TrainingRun definition = run.definition();
     boolean isComputed =
         consent.definition().isEmpty()
+            && !run.hasNoise()
             && definition.getModel() != null
             && definition.getModel().getFrom() != null;
     Optional<String> fault =

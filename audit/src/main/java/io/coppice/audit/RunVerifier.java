@@ -63,6 +63,7 @@ public final class RunVerifier {
   private final RunDefinition run;
   private final Options options;
   private final Consumer<RoundVerdict> listener;
+  private final NoiseCheck noise = new NoiseCheck();
 
   private int rounds;
   private int lastRound;
@@ -140,6 +141,7 @@ public final class RunVerifier {
         head,
         signedPast,
         link,
+        noise.warning(),
         pending,
         withoutVerdict,
         violation);
@@ -267,6 +269,9 @@ public final class RunVerifier {
         summed = sums.verify(RoundEvidence.of(round, shape, contributed));
         aggregatesDigest = summed.digest();
         voided = summed.voided();
+        if (run.hasNoise() && voided == 0) {
+          noise.add(run, closed, summed.shards());
+        }
         checkpoints.verifyPositions(round.round(), summed.firstOffsets());
         fold(closed, contributed, summed.shards());
         deltasDigest = folded.deltas();

@@ -27,6 +27,7 @@ import java.util.Optional;
  *     its seal; empty if there is none
  * @param signedPast how much of the run its agents have signed
  * @param link how far the link to an earlier run was checked; empty if there is none
+ * @param missingNoise a warning if the sums show that a keeper has added too little noise
  * @param pending the record that the log does not hold yet; empty if none is missing
  * @param withoutVerdict submissions after the last closed round, which have no verdict
  * @param violation the first violation; empty if there is none
@@ -47,6 +48,7 @@ public record Verification(
     String head,
     SignedPast signedPast,
     @JsonIgnore Optional<String> link,
+    @JsonIgnore Optional<String> missingNoise,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
     @JsonIgnore Optional<Violation> violation) {
@@ -68,6 +70,7 @@ public record Verification(
                 .put("issuer", end.getIssuer())
                 .put("reason", end.getReason()));
     link.ifPresent(checked -> json.put("link", checked));
+    missingNoise.ifPresent(warning -> json.put("missingNoise", warning));
     pending.ifPresent(missing -> json.put("pending", missing));
     violation.ifPresent(
         fault -> {

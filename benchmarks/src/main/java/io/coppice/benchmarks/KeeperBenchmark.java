@@ -98,7 +98,9 @@ public class KeeperBenchmark {
   @OperationsPerInvocation(AGENTS)
   public ByteBuffer unblind() {
     String keeper = run.keepers().getFirst();
-    Unblinder unblinder = new Unblinder(run, 0, keeper, keys.get(keeper), published.get(keeper));
+    Unblinder unblinder =
+        new Unblinder(
+            run, 0, keeper, keys.get(keeper), published.get(keeper), ByteBuffer.allocate(32));
     for (UpdateSubmitted submission : submissions) {
       if (!Signatures.isSignedBy(submission, identity.getPublic())) {
         throw new IllegalStateException(

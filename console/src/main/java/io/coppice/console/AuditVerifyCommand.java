@@ -13,6 +13,7 @@ import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.FileFault;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
+import io.coppice.run.privacy.Protection;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.EventText;
@@ -127,7 +128,7 @@ final class AuditVerifyCommand extends Subcommand {
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());
     } else if (result.holds() && faults.isEmpty()) {
-      print(result, run, seconds);
+      print(result, run, Protection.of(run, source::runs), seconds);
     } else {
       printFaults(result, faults);
     }
@@ -193,7 +194,8 @@ final class AuditVerifyCommand extends Subcommand {
     to.println(new AttributedString(verdict, AttributedStyle.BOLD.foreground(colour)));
   }
 
-  private void print(Verification result, RunDefinition run, double seconds) {
+  private void print(
+      Verification result, RunDefinition run, Protection protection, double seconds) {
     boolean pruned = run.firstRound() < 0 && result.rounds() > 0;
     out.printf(
         "%nRecomputed bit for bit: %s%s, %s, %s and %s. Compared: %s.%n",
@@ -218,6 +220,12 @@ final class AuditVerifyCommand extends Subcommand {
             ? "Not proved: accuracy, and the honesty of agents and keepers. Nobody can check a"
                 + " single update."
             : "Not proved: accuracy and losses. Agents and the pruning service report them.");
+    if (run.hasNoise()) {
+      protection.ofModel().forEach(out::println);
+      out.println(
+          "Not proved: that agents have limited each record, and keepers have added noise.");
+      result.missingNoise().ifPresent(out::println);
+    }
     printSigned(run, result);
     result.link().ifPresent(out::println);
     result.pending().ifPresent(pending -> out.println("Not in the log yet: " + pending));

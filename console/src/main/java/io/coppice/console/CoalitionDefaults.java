@@ -54,8 +54,6 @@ final class CoalitionDefaults {
     return draft
         .orElse(AGENTS, lines(partners, TrustedKeysFile::line))
         .orElse("agents.expected", String.valueOf(partners.size()))
-        // A round without one partner would show it, and keepers would ask their owners.
-        .orElse("privacy.quorum", String.valueOf(partners.size()))
         .orElse(
             "privacy.partners",
             lines(

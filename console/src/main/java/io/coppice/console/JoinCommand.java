@@ -37,6 +37,9 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--proxy", paramLabel = "URL")
   private String proxy;
 
+  @Option(names = "--max-epsilon", paramLabel = "LIMIT")
+  private String maxEpsilon;
+
   @Option(names = "--install-service")
   private boolean installsService;
 
@@ -63,6 +66,9 @@ final class JoinCommand extends Subcommand {
     Membership usual = home.member(invitation, Optional.ofNullable(proxy));
     Membership member = installsService ? usual.withProxyInUse() : usual;
     Optional<LockFile> lock = home.lock();
+    if (maxEpsilon != null) {
+      UserError.reading("--max-epsilon", () -> home.rememberLimit(maxEpsilon));
+    }
     if (lock.isEmpty()) {
       answerForService(home, member);
       return;

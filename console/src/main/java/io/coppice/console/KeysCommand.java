@@ -129,8 +129,11 @@ final class KeysCommand {
       Path key = Files.createDirectories(file.getValue()).resolve("key.pem");
       keys.put(file.getKey(), UserError.reading(() -> KeyFile.readOrCreate(key)));
     }
-    Files.write(directory.resolve("partners.txt"), LocalPartners.partners(keys::get));
-    Files.write(directory.resolve("trusted-keys.txt"), LocalPartners.trusted(ids, keys::get));
+    Files.write(
+        directory.resolve("partners.txt"), LocalPartners.partners(LocalPartners.NAMES, keys::get));
+    Files.write(
+        directory.resolve("trusted-keys.txt"),
+        LocalPartners.trusted(ids, LocalPartners.NAMES, keys::get));
     out().printf("%s has the keys of three partners with %d agents.%n", directory, agents);
   }
 

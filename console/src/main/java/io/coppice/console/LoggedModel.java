@@ -8,6 +8,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberAnswers;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.RunModel;
+import io.coppice.run.privacy.Protection;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import java.util.Optional;
@@ -55,7 +56,8 @@ public final class LoggedModel {
         run.loss(),
         run.dataSpec(),
         model.mask(),
-        model.parameters());
+        model.parameters(),
+        String.join(" ", Protection.of(run, open.log()::runs).ofModel()));
   }
 
   private static void checkRound(RunDefinition run, int round) {

@@ -74,6 +74,7 @@ final class ModelExportCommand extends Subcommand {
     try {
       String result = isC ? writeC(written) : writeOnnx(written, model.denseBytes());
       out.println(LoggedModel.sentence(model));
+      model.privacy().lines().forEach(out::println);
       out.println(result);
     } catch (IllegalArgumentException e) {
       throw UserError.badInput(e, e.getMessage());

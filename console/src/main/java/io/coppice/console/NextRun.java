@@ -74,6 +74,10 @@ final class NextRun {
     }
   }
 
+  List<RunDefinition> runs() {
+    return all.stream().map(RunView::run).toList();
+  }
+
   String earlierId() {
     return earlier.id();
   }

@@ -71,6 +71,7 @@ final class ResultCommand extends Subcommand {
       String seal = verify(open, run, directory);
       Optional<RoundProgress> best = view.bestRound();
       out.printf("Run %s is verified. Its seal is %s.%n", run.id(), seal);
+      view.protection().ofModel().forEach(out::println);
       if (!run.isComputable()) {
         explainWeights(view, best, directory.resolve("proof"));
         return;
@@ -148,6 +149,7 @@ final class ResultCommand extends Subcommand {
           .write(run, directory.resolve("proof"), line::show);
       line.wipe();
       result.link().ifPresent(out::println);
+      result.missingNoise().ifPresent(out::println);
       return result.head();
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, e.getMessage());

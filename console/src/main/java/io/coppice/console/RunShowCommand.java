@@ -1,7 +1,9 @@
 package io.coppice.console;
 
 import io.coppice.console.LogOption.OpenLog;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Consent;
+import io.coppice.run.privacy.Protection;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
@@ -26,17 +28,21 @@ final class RunShowCommand extends Subcommand {
   @Override
   void execute() throws Exception {
     try (OpenLog open = log.open()) {
-      print(run.find(open.log()).definition());
+      RunDefinition found = run.find(open.log());
+      print(found.definition(), Protection.of(found, open.log()::runs).promise());
     }
   }
 
-  private void print(TrainingRun definition) {
+  private void print(TrainingRun definition, List<String> promise) {
     out.printf(
-        "Run %s is %s.%n%n",
+        "Run %s is %s.%n%s%n%n",
         definition.getRunId(),
         definition.getPrivacy() == null
             ? "open: everybody who reads the log can read every update"
-            : "private: nobody can read a single update");
+            : "private: nobody can read a single update",
+        promise.isEmpty()
+            ? "It has no noise (privacy.epsilon), so its model may remember a single record."
+            : String.join(System.lineSeparator(), promise));
     TextTable settings = new TextTable(3, "setting", "value", "");
     for (Setting setting : Settings.ALL) {
       setting

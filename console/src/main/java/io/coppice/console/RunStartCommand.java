@@ -12,6 +12,8 @@ import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Protection;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
@@ -115,7 +117,10 @@ final class RunStartCommand extends Subcommand {
     }
     var weights = next == null ? draft.weights(run) : next.addWeights(run);
     notes.forEach(out::println);
-    DataDefaults.explain(choices, out);
+    DataDefaults.explain(choices, draft, out);
+    if (RecordPrivacy.isIn(run)) {
+      tellOfNoise(RunDefinition.of(run, 0), next);
+    }
     if (dryRun) {
       out.println("The definition is valid:");
       describe(run);
@@ -167,6 +172,14 @@ final class RunStartCommand extends Subcommand {
       }
     }
     return suited;
+  }
+
+  private void tellOfNoise(RunDefinition run, NextRun next) {
+    Protection.of(run, next == null ? List::of : next::runs).promise().forEach(out::println);
+    double cost = RecordPrivacy.cost(run.definition().getPrivacy().getEpsilon());
+    out.printf(
+        "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one.%n%n",
+        Figures.count((long) (RecordPrivacy.cost(8) / cost), "run"));
   }
 
   /** Some clusters allow only small records. */

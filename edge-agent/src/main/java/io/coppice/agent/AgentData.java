@@ -36,7 +36,7 @@ public record AgentData(
    * @throws DataFormatException if they do not fit the run
    */
   AgentData fit(RunDefinition run) {
-    Dataset fitted = run.fit(train);
+    Dataset fitted = run.fit(train, run.hasNoise());
     return new AgentData(
         run.isPrivate() ? privately.apply(fitted) : fitted,
         holdOut.map(run::fit),

@@ -12,9 +12,14 @@ import java.util.Optional;
  * @param key signs the submissions
  * @param consent to which definitions
  * @param demand empty for an agent that takes part in open runs, too
+ * @param budget empty in a trial, in which one person is everybody
  */
 public record AgentIdentity(
-    String agentId, AgentKey key, Consent consent, Optional<PrivacyDemand> demand) {
+    String agentId,
+    AgentKey key,
+    Consent consent,
+    Optional<PrivacyDemand> demand,
+    Optional<Budget> budget) {
 
   /**
    * @throws IllegalArgumentException if the id is not allowed
@@ -25,7 +30,7 @@ public record AgentIdentity(
 
   /** An agent that takes part in any run. */
   public AgentIdentity(String agentId, AgentKey key) {
-    this(agentId, key, Consent.ANY, Optional.empty());
+    this(agentId, key, Consent.ANY, Optional.empty(), Optional.empty());
   }
 
   ByteBuffer publicKey() {

@@ -66,6 +66,12 @@ public final class AgentProgram extends Program {
       hideParamSyntax = true)
   private List<String> keepers = List.of();
 
+  @Option(names = "--max-epsilon", paramLabel = "LIMIT", defaultValue = "8")
+  private String maxEpsilon;
+
+  @Option(names = "--budget", paramLabel = "FILE")
+  private Path budget;
+
   @Option(names = "--slots", paramLabel = "DIR")
   private Path slots;
 
@@ -81,12 +87,17 @@ public final class AgentProgram extends Program {
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
     cluster.forAgent(name);
     Consent given = consent.read().withSamples(Math.max(samples, SumRules.LEAST_SAMPLES));
+    AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
+    Budget.Limit limit = UserError.reading("--max-epsilon", () -> Budget.Limit.parse(maxEpsilon));
+    Path spent =
+        budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
     identity =
         new AgentIdentity(
             name,
-            key.read(name, slot.map(taken -> taken.directory().resolve("key.pem"))),
+            signing,
             given,
-            demand(given));
+            demand(given),
+            Optional.of(new Budget(spent, () -> Optional.of(limit))));
     runs.forEach(run -> UserError.checkName("--run", run));
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     own = data.read(slot.map(AgentSlot::number));

@@ -304,6 +304,11 @@ public final class EdgeAgent extends Supervised.Work {
       refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
     }
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
+    identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
+  }
+
+  private boolean hasEnded(String runId) {
+    return log.find(Optional.of(runId)).map(other -> log.state(other).isOver()).orElse(true);
   }
 
   private static void refuse(Owner.Objection objection) {
@@ -325,7 +330,10 @@ public final class EdgeAgent extends Supervised.Work {
   private AgentData fittingData() {
     try {
       AgentData fitted = ownData.fit(run);
-      if (run.isPrivate()) {
+      if (run.hasNoise()) {
+        // Noise does not hide a refusal, so none may depend on the values of records.
+        LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
+      } else if (run.isPrivate()) {
         // The run's classes may leave out all but a few.
         refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(fitted.train().people()));
         refuseIf(AbsenceReason.DATA, Consent.scalingFault(fitted.train(), run.definition()));
@@ -513,6 +521,9 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void submit(ClientUpdate update) throws InterruptedException {
+    if (run.hasNoise()) {
+      identity.budget().ifPresent(budget -> budget.spend(run, keepers, update.round()));
+    }
     UpdateRecords records = records(update);
     long before = writer.bytesWritten();
     writer.begin();

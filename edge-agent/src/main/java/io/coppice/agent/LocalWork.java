@@ -95,6 +95,9 @@ final class LocalWork implements AutoCloseable {
    *     runs, where all count the same
    */
   ClientUpdate train(RunModel model, boolean upload, TimeLimit limit) throws InterruptedException {
+    if (run.hasNoise()) {
+      return device.train(run, trainer -> RecordWork.train(run, model, data.train(), trainer));
+    }
     int round = model.nextRound();
     int[] samples = samples(round);
     Optional<ProbeLosses> probed = probe(model, samples);

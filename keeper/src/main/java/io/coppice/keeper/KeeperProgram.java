@@ -3,6 +3,7 @@ package io.coppice.keeper;
 import io.coppice.audit.Owner;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.schemas.keys.KeyFile;
@@ -33,6 +34,9 @@ public final class KeeperProgram extends Program {
   @Option(names = "--partners", paramLabel = "FILE", defaultValue = "partners.txt")
   private Path partners;
 
+  @Option(names = "--quorum", paramLabel = "N")
+  private Integer quorum;
+
   @Option(names = "--directory", paramLabel = "DIR", defaultValue = "keeper")
   private Path directory;
 
@@ -52,9 +56,10 @@ public final class KeeperProgram extends Program {
     KeyPair key = UserError.reading("--key-file", () -> KeyFile.read(keyFile));
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
+    UserError.checkAtLeast("--quorum", quorum, Settings.LEAST_PARTNERS);
+    Agreements agreed = Agreements.to(known, quorum == null ? known.size() : quorum);
     lock = lock();
-    identity =
-        new KeeperIdentity(partner, key, new Owner(consent.read(), Agreements.to(known)), verify);
+    identity = new KeeperIdentity(partner, key, new Owner(consent.read(), agreed), verify);
   }
 
   /** With two memories, two keepers could publish two sums of a round. */

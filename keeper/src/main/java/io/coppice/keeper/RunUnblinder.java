@@ -291,7 +291,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
   private UpdateRecords unblinding(
       ContributorsNamed named, Map<ByteBuffer, UpdateSubmitted> updates, ByteBuffer list) {
     Unblinder unblinder =
-        new Unblinder(run, named.getRound(), identity.name(), memory.keys(), published);
+        new Unblinder(run, named.getRound(), identity.name(), memory.keys(), published, list);
     int own = run.keepers().indexOf(identity.name());
     for (Contributor contributor : named.getContributors()) {
       UpdateSubmitted update = updates.get(contributor.getSubmissionDigest());

@@ -15,6 +15,7 @@ import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.learning.training.InitialPruner;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
@@ -170,6 +171,11 @@ public record RunDefinition(
     return definition.getPrivacy() != null;
   }
 
+  /** Whether noise protects single records: differential privacy. */
+  public boolean hasNoise() {
+    return RecordPrivacy.isIn(definition);
+  }
+
   /** The partners that unblind a private run, in ascending order; none in an open run. */
   public List<String> keepers() {
     return isPrivate() ? definition.getPrivacy().getKeepers() : List.of();
@@ -219,9 +225,16 @@ public record RunDefinition(
    * @throws DataFormatException if the data does not fit; the message says what the run expects
    */
   public Dataset fit(Dataset data) {
+    return fit(data, false);
+  }
+
+  /**
+   * @param byRecord whether no single record may change what becomes of the others
+   */
+  public Dataset fit(Dataset data, boolean byRecord) {
     List<Integer> input = definition.getArchitecture().getInputShape();
     Shape taken = new Shape(input.get(0), input.get(1), input.get(2));
-    Dataset fitted = data.fit(dataSpec(), taken);
+    Dataset fitted = byRecord ? data.fitByRecord(dataSpec(), taken) : data.fit(dataSpec(), taken);
     Shape found = new Shape(fitted.channels(), fitted.height(), fitted.width());
     if (!found.isLike(taken)) {
       throw new DataFormatException(

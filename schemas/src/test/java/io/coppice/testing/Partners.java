@@ -76,6 +76,16 @@ public final class Partners {
     run.getEncoding().setDelta(TensorEncoding.INT32);
     run.getEncoding().setImportance(TensorEncoding.INT64);
     return run.setTrustedKeys(trusted)
-        .setPrivacy(new Privacy(partners, names(), Math.min(3, keys.size()), RANGE));
+        .setPrivacy(new Privacy(partners, names(), Math.min(3, keys.size()), RANGE, null));
+  }
+
+  /** Lets noise protect the records of a private run. */
+  public static TrainingRun withNoise(TrainingRun run, double epsilon) {
+    run.getPrivacy().setEpsilon(epsilon);
+    run.getPrivacy().setRange(1000 * run.getTraining().getLearningRate());
+    run.getTraining().setLocalSteps(1);
+    run.getTraining().setBatchSize(1);
+    run.getPruning().setPolicy("none");
+    return run;
   }
 }

@@ -190,10 +190,27 @@ final class LocalRing extends Ring {
         new AgentRunner(
             wayOf(id),
             run,
-            new AgentIdentity(id, key, Consent.TRIAL, Optional.empty()),
+            new AgentIdentity(id, key, Consent.TRIAL, Optional.empty(), Optional.empty()),
             () -> new AgentData(share(id), Optional.of(test), Optional.empty()),
             device,
             itsLink,
+            new AgentMetrics(agentMeters, id, run.id()));
+    started.add(runner);
+    runner.start();
+    return runner;
+  }
+
+  /** Starts an agent that has an owner. The test or the ring stops it. */
+  AgentRunner startAgent(RunDefinition run, AgentIdentity identity, Dataset data) {
+    String id = identity.agentId();
+    AgentRunner runner =
+        new AgentRunner(
+            wayOf(id),
+            run,
+            identity,
+            () -> AgentData.of(data),
+            device,
+            link,
             new AgentMetrics(agentMeters, id, run.id()));
     started.add(runner);
     runner.start();

@@ -409,7 +409,13 @@ class PrivacyAttacksTest {
       lists.forEach(
           (keeper, contributors) -> {
             Unblinder unblinder =
-                new Unblinder(run, 0, keeper, keys.get(keeper), published.get(keeper));
+                new Unblinder(
+                    run,
+                    0,
+                    keeper,
+                    keys.get(keeper),
+                    published.get(keeper),
+                    ByteBuffer.allocate(32));
             int index = PARTNERS.names().indexOf(keeper);
             for (String agent : contributors) {
               unblinder.add(agent, blinders.get(agent).encapsulations().get(index));

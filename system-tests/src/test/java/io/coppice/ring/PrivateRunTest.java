@@ -2,11 +2,17 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentRunner;
+import io.coppice.agent.Budget;
+import io.coppice.agent.PrivacyDemand;
+import io.coppice.audit.Owner;
 import io.coppice.audit.Verification;
 import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Agreements;
+import io.coppice.run.privacy.Consent;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
@@ -26,7 +32,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -82,6 +91,74 @@ class PrivateRunTest {
     ring.await("the agent refuses", () -> agent.fault().isPresent());
     assertThat(agent.fault().orElseThrow())
         .matches("The run can use only \\d samples of different people; .* at least 50.*");
+  }
+
+  /** Four runs, each without another partner, would give every partner's own update. */
+  @Test
+  void comparingRunsNeedsTheOwnersYesOrNoise() throws Exception {
+    Partners four = new Partners("a", "b", "c", "d");
+    ring.startKeepers(four, memory);
+    List<RunDefinition> subsets = new ArrayList<>();
+    List<AgentRunner> agents = new ArrayList<>();
+    for (String missing : four.names()) {
+      subsets.add(without(missing, four, "without-" + missing, run -> run));
+      agents.addAll(startOwned(subsets.getLast(), four));
+    }
+    ring.await(
+        "all agents and keepers refuse",
+        () -> agents.stream().allMatch(AgentRunner::isRefused) && ring.keeperFaults().size() == 12);
+    assertThat(ring.keeperFaults()).allMatch(fault -> fault.contains("you have not agreed"));
+    for (RunDefinition run : subsets) {
+      assertThat(ring.await(run, "its records", _ -> true).joins()).isEmpty();
+    }
+
+    RunDefinition noisy = without("d", four, "noisy", run -> Partners.withNoise(run, 8));
+    List<AgentRunner> trained = startOwned(noisy, four);
+    ring.await(noisy, "it ends without a question", RunLog::isComplete);
+    assertThat(ring.audit(noisy).missingNoise()).isEmpty();
+    for (AgentRunner agent : trained) {
+      agent.join();
+    }
+    RunDefinition twin = without("c", four, "twin", run -> Partners.withNoise(run, 8));
+    AgentRunner spent = startOwned(twin, four).getFirst();
+    ring.await("the budget is spent", spent::isRefused);
+    assertThat(spent.fault().orElseThrow()).contains("Together with noisy that is 12.3");
+    for (RunDefinition run : Stream.concat(subsets.stream(), Stream.of(twin)).toList()) {
+      ring.kafka().command(run.id(), RunAction.FINISH, "", "");
+    }
+  }
+
+  private RunDefinition without(
+      String missing, Partners all, String id, UnaryOperator<TrainingRun> change)
+      throws InterruptedException {
+    TrainingRun.Builder draft =
+        TestRuns.tiny(id, 1, new Participation(3, 3, Definitions.NO_DEADLINE, null));
+    draft.getPruning().setPolicy("none");
+    TrainingRun run = ring.makePrivate(draft, all, "of-a", "of-b", "of-c", "of-d");
+    run.getTrustedKeys().removeIf(agent -> agent.getPartner().equals(missing));
+    run.getPrivacy().getPartners().removeIf(partner -> partner.getName().equals(missing));
+    run.getPrivacy()
+        .setKeepers(all.names().stream().filter(name -> !name.equals(missing)).toList());
+    return ring.define(change.apply(run));
+  }
+
+  /** Starts the agents of a run. Their owners have agreed to all partners together. */
+  private List<AgentRunner> startOwned(RunDefinition run, Partners all) {
+    Owner owner = new Owner(Consent.ANY, Agreements.to(all.known()));
+    return run.keepers().stream()
+        .map(
+            partner ->
+                new AgentIdentity(
+                    "of-" + partner,
+                    AgentKey.inMemory(ring.keys("of-" + partner)),
+                    Consent.ANY,
+                    Optional.of(new PrivacyDemand(owner, List.of(partner))),
+                    Optional.of(
+                        new Budget(
+                            memory.resolve(partner + ".budget"),
+                            () -> Optional.of(Budget.Limit.parse("8"))))))
+        .map(identity -> ring.startAgent(run, identity, ring.share("agent-1")))
+        .toList();
   }
 
   private RunDefinition small(String id, int rounds, int quorum, String... agents)

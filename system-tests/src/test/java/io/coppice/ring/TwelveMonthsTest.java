@@ -3,6 +3,7 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
+import io.coppice.learning.export.OnnxFile;
 import io.coppice.ring.Machine.Command;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.testing.Await;
@@ -169,6 +170,7 @@ class TwelveMonthsTest {
     westLeaves();
     archive();
     month(12);
+    noise();
     joins.get(east).await("A model of your other samples alone is right on");
     assertThat(joins.get(east).output().split("A new set of partners"))
         .as("asked twice")
@@ -291,6 +293,32 @@ class TwelveMonthsTest {
 
     start("--from last:tumours-1");
     agree("tumours-11", "what the data of west add", east, south);
+  }
+
+  private void noise() throws IOException {
+    assertThat(start("--from last:tumours-1 --set privacy.epsilon=8"))
+        .contains("Follows from privacy.epsilon", "Records of tumours-1, ", "allows 1 run like");
+    north.run("join", "--max-epsilon", "none");
+    for (Machine hospital : List.of(east, south)) {
+      joins.get(hospital).await("How much may all runs with noise");
+      joins.get(hospital).answer("");
+    }
+    awaitEnd("tumours-13");
+    joins.get(east).await("Run tumours-13 has noise. Single records are protected (epsilon 8,");
+    assertThat(command("run status tumours-13")).contains("epsilon 8 of 8 is spent");
+    assertThat(command("run show tumours-13")).contains("at most 80 of 100 cases");
+    assertThat(command("result tumours-13 --out", operator.file("noisy")))
+        .contains("Trained with differential privacy")
+        .doesNotContain("Warning");
+    assertThat(OnnxFile.read(operator.file("noisy/model.onnx")).privacy())
+        .contains("epsilon 8, delta 1e-5", "are not protected");
+
+    start("--from last:tumours-1");
+    // Partners accept any weights under noise. So those must not slip into a run without it.
+    start("--from tumours-13 --run bare --set privacy.epsilon=none");
+    awaitStatus("tumours-14", "east-agent does not take part: its owner's limit");
+    joins.get(east).await("Together with tumours-13 that is 12.3, and you allow 8");
+    joins.get(east).await("that run had noise, so partners accepted any weights");
   }
 
   private void archive() {

@@ -17,6 +17,7 @@ import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -148,6 +149,26 @@ public final class OwnData {
     Dataset data = fallsBack ? earlier : newest;
     return new AgentData(
         data, Optional.empty(), Optional.empty(), fitted -> choose(run, data, fitted, say));
+  }
+
+  /**
+   * The data for a run with noise: all of the newest. With lots, the fiftieth new person would let
+   * 49 others in, which is more than the noise hides.
+   *
+   * @param promise is told once the agent takes part
+   */
+  synchronized AgentData withNoise(String runId, List<String> promise, Consumer<String> say) {
+    Dataset data = newest;
+    return new AgentData(
+        data,
+        Optional.empty(),
+        Optional.empty(),
+        fitted -> {
+          say.accept("Run " + runId + " has noise. " + String.join(" ", promise));
+          say.accept(fitted.aboutRecords());
+          fitted.notes().stream().filter(note -> !data.notes().contains(note)).forEach(say);
+          return fitted;
+        });
   }
 
   private static Optional<String> fault(RunDefinition run, Dataset data) {

@@ -3,6 +3,7 @@ package io.coppice.console.join;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import io.coppice.agent.Budget;
 import io.coppice.relay.Partners;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Consent;
@@ -35,6 +36,9 @@ public record PartnerHome(String partner, Path directory) {
 
   /** The question whether runs may bring networks of their own. */
   public static final String ANY_NETWORK = "any-network";
+
+  /** The question how much all runs with noise may reveal. */
+  private static final String MAX_EPSILON = "max-epsilon";
 
   private static final String HEAD =
       """
@@ -120,6 +124,24 @@ public record PartnerHome(String partner, Path directory) {
 
   public void remember(String question, boolean answer) {
     write(question, (answer ? "yes" : "no") + "\n");
+  }
+
+  /** Empty if the partner was never asked. */
+  Optional<Budget.Limit> limit() {
+    return lines(MAX_EPSILON).stream()
+        .findFirst()
+        .map(
+            line ->
+                UserError.reading(file(MAX_EPSILON).toString(), () -> Budget.Limit.parse(line)));
+  }
+
+  /**
+   * @throws IllegalArgumentException if this is no limit
+   */
+  public Budget.Limit rememberLimit(String text) {
+    Budget.Limit limit = Budget.Limit.parse(text);
+    write(MAX_EPSILON, (text.isBlank() ? "8" : text) + "\n");
+    return limit;
   }
 
   /** Keeps the keys of unfinished runs. */

@@ -92,6 +92,12 @@ record PartnerSets(PartnerHome home) implements Agreements {
     return known().anyMatch(partner::equals);
   }
 
+  /** A "no" counts for runs with noise, too. */
+  @Override
+  public Optional<Boolean> toRunWithNoise(Set<Partner> partners) {
+    return toRun(partners).or(() -> Agreements.super.toRunWithNoise(partners));
+  }
+
   @Override
   public Optional<Boolean> toRun(Set<Partner> partners) {
     return answers().reversed().stream()

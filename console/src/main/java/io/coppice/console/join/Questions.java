@@ -34,6 +34,9 @@ import java.util.stream.Stream;
 /** Asks a partner what only people can know, and remembers the answers. */
 public final class Questions {
 
+  private static final String KEPT =
+      "The question is kept: run 'coppice join' in a terminal. Other runs continue.";
+
   private final PartnerHome home;
   private final PartnerSets sets;
   private final Log log;
@@ -43,6 +46,8 @@ public final class Questions {
 
   /** A "no" counts until the next start. */
   private final Set<Set<Partner>> asked = new HashSet<>();
+
+  private boolean hasAskedLimit;
 
   public Questions(PartnerHome home, Log log, PrintWriter out) {
     this.home = home;
@@ -111,6 +116,10 @@ public final class Questions {
   private Stream<Set<Partner>> needed(List<RunDefinition> runs) {
     return log.states(runs).stream()
         .filter(state -> !state.isOver() && isOwn(state.run().partners()))
+        .filter(
+            state ->
+                !state.run().hasNoise()
+                    || !sets.toRunWithNoise(state.run().partners()).orElse(false))
         .flatMap(state -> Stream.concat(Stream.of(state.run().partners()), summed(state).stream()));
   }
 
@@ -147,7 +156,42 @@ public final class Questions {
             .distinct()
             .toList();
     open.forEach(this::ask);
-    return !open.isEmpty();
+    return askLimit(runs) || !open.isEmpty();
+  }
+
+  /** Asks once, when the first run with noise appears. */
+  private boolean askLimit(List<RunDefinition> runs) {
+    if (hasAskedLimit
+        || home.limit().isPresent()
+        || runs.stream()
+            .noneMatch(
+                run -> run.hasNoise() && isOwn(run.partners()) && !log.state(run).isOver())) {
+      return false;
+    }
+    hasAskedLimit = true;
+    out.println(
+        """
+
+        A run protects single records with noise. Such runs need no further question, even with
+        fewer partners or other weights. Comparing them can still show what your data add on
+        average. Add the word 'always' to stay away from runs without noise.\
+        """);
+    while (home.limit().isEmpty()) {
+      Optional<String> answer =
+          line(
+              "How much may all runs with noise together reveal about one record? 1: very little,"
+                  + " 8: usual, none: no limit  [8]");
+      try {
+        if (answer.isEmpty()) {
+          out.println(KEPT);
+          break;
+        }
+        home.rememberLimit(answer.get());
+      } catch (IllegalArgumentException e) {
+        out.println(e.getMessage());
+      }
+    }
+    return true;
   }
 
   /** Runs that continue a model of partners who came and went while this one was away. */
@@ -189,7 +233,7 @@ public final class Questions {
                 ? "Do you agree to train with this set?"
                 : "\nDid you hear the same words, and do you agree to train with this set?");
     if (answer.isEmpty()) {
-      out.printf("The question is kept: run 'coppice join' in a terminal. Other runs continue.%n");
+      out.println(KEPT);
     } else if (answer.get()) {
       agree(partners, former);
       out.println("Agreed.");
@@ -292,13 +336,16 @@ public final class Questions {
 
   /** Empty if there is nobody to ask. */
   private Optional<Boolean> answer(String question) {
-    out.println(question + " [y/N]"); // news may follow before the answer
+    return line(question + " [y/N]").map(line -> line.startsWith("y"));
+  }
+
+  private Optional<String> line(String question) {
+    out.println(question); // news may follow before the answer
     try {
       while (System.console() != null && System.console().isTerminal() && in.ready()) {
         in.readLine(); // typed days ago, so it is no answer
       }
-      return Optional.ofNullable(in.readLine())
-          .map(line -> line.strip().toLowerCase(Locale.ROOT).startsWith("y"));
+      return Optional.ofNullable(in.readLine()).map(line -> line.strip().toLowerCase(Locale.ROOT));
     } catch (IOException e) {
       return Optional.empty(); // the process is in the background
     }

@@ -3,6 +3,7 @@ package io.coppice.console.join;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
+import io.coppice.agent.Budget;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.PrivacyDemand;
@@ -12,6 +13,7 @@ import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.relay.Partners;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Protection;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
@@ -79,13 +81,17 @@ public final class TakingPart implements AutoCloseable {
             Partners.agentOf(home.partner()),
             AgentKey.in(home.keyFile()),
             home.consent(),
-            Optional.of(new PrivacyDemand(owner, List.of(home.partner()))));
+            Optional.of(new PrivacyDemand(owner, List.of(home.partner()))),
+            Optional.of(new Budget(home.file("budget.txt"), home::limit)));
     agent =
         new AgentService(
             log,
             identity,
             List.of(),
-            run -> data.of(run, this::say),
+            run ->
+                run.hasNoise()
+                    ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)
+                    : data.of(run, this::say),
             device,
             DeviceLink.ofSpeed("100mbit"),
             meters);
@@ -99,7 +105,8 @@ public final class TakingPart implements AutoCloseable {
    */
   public void run(Questions questions, Runnable renewal, StopSignal stop)
       throws InterruptedException {
-    List<PartnerSets.Answer> answers = new PartnerSets(home).answers();
+    List<?> answers = answers();
+    Set<String> open = Set.of();
     worth.onNewSamples(data.newest());
     keeper.start();
     agent.start();
@@ -119,13 +126,21 @@ public final class TakingPart implements AutoCloseable {
       agent.phases().forEach((run, phase) -> text(phase).ifPresent(t -> now.add(run + " " + t)));
       now.stream().filter(Predicate.not(told::contains)).forEach(this::say);
       told = now;
-      List<PartnerSets.Answer> newest = new PartnerSets(home).answers();
-      if (!newest.equals(answers)) {
+      List<?> newest = answers();
+      Set<String> stillOpen = keeper.activeRunIds();
+      // A run that ends early gives back a part of the budget.
+      boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
+      open = stillOpen;
+      if (!newest.equals(answers) || mayHaveBudget) {
         answers = newest;
         agent.reconsider();
       }
       worth.onRuns(agent.activeRunIds(), data::newest);
     }
+  }
+
+  private List<?> answers() {
+    return List.of(new PartnerSets(home).answers(), home.limit());
   }
 
   /** Repeats a chore. A failure is told once, until the chore succeeds again. */
@@ -150,9 +165,9 @@ public final class TakingPart implements AutoCloseable {
 
   private void ask(Questions questions, Runnable renewal) {
     try {
-      List<?> now = List.of(questions.invited(), keeper.faults());
+      Set<String> open = keeper.activeRunIds();
+      List<?> now = List.of(questions.invited(), keeper.faults(), open);
       if (!now.equals(askedAbout)) {
-        Set<String> open = keeper.activeRunIds();
         questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
         askedAbout = now;
       }

@@ -17,7 +17,6 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.LocalTraining;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
@@ -150,25 +149,23 @@ final class Worth {
 
   /** Trains the run's network without pruning, at the run's learning rates. */
   private String alone(RunDefinition run, Dataset train, Dataset test) {
-    LocalTraining training = run.definition().getTraining();
+    // A run with noise takes one step on all records, which would be no fair chance.
+    int steps = run.hasNoise() ? 5 : run.definition().getTraining().getLocalSteps();
+    int batch = run.hasNoise() ? 20 : run.definition().getTraining().getBatchSize();
     float[] model =
         Continuation.from(run).isPresent() ? run.initialParameters() : InitialModel.of(log, run);
     Mask all = Mask.full(run.layout());
-    int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / training.getLocalSteps());
+    int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / steps);
     BatchSequence batches = new BatchSequence(train.size(), 0, home.partner());
-    try (LocalTrainer trainer =
-        new LocalTrainer(run.architecture(), run.loss(), training.getBatchSize())) {
+    try (LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch)) {
       for (int round = 0; round < rounds; round++) {
         while (!device.isIdle()) {
           LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
         }
-        int[] samples = batches.indices(round, training.getLocalSteps(), training.getBatchSize());
+        int[] samples = batches.indices(round, steps, batch);
         double rate = run.learningRate((int) ((long) round * run.lastRound() / rounds));
         all.scatterAdd(
-            trainer
-                .train(train, samples, training.getLocalSteps(), model, all, rate, null)
-                .activeDelta(),
-            model);
+            trainer.train(train, samples, steps, model, all, rate, null).activeDelta(), model);
       }
     }
     return score(run, model, all, test);

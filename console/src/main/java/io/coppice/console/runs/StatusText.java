@@ -71,6 +71,7 @@ public final class StatusText {
     out.println("Run %s %s. %s".formatted(run.run().id(), status.doing(), status.next()).strip());
     out.println();
     SettingsText.description(run.run().definition()).forEach(this::line);
+    run.protection().promise().forEach(sentence -> line("noise", sentence));
     out.println();
     line("defined", time(Instant.ofEpochMilli(run.run().since())) + " UTC");
     run.finished().ifPresent(end -> line("finished", time(end.getFinishedAt()) + " UTC"));

@@ -141,6 +141,9 @@ public final class Comparison {
    * server adds the mean of their updates.
    */
   private RunDraft draft(String policy) {
+    if (options.draft.hasNoise()) {
+      return data.suit(options.draft.withPolicy(policy));
+    }
     return data.suit(options.draft.withPolicy(policy).orElse("training.local-steps", "5"))
         .orElse("training.learning-rate-decay", "1")
         .orElse("training.server-optimiser", "plain");

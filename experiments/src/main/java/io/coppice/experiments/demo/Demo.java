@@ -9,6 +9,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Protection;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
@@ -75,7 +76,7 @@ public final class Demo {
         .ifPresent(w -> say("%s", w));
     data.notes(run.build()).forEach(note -> say("%s", note));
     warnOfFewSamples(shares, run.getTraining().getBatchSize());
-    DataDefaults.explain(data.choices(), out);
+    DataDefaults.explain(data.choices(), draft, out);
     Interruptible.run(
         () -> {
           try (Federation federation =
@@ -129,6 +130,10 @@ public final class Demo {
             ? "The run is private: nobody can read a single agent's update, only their sum."
             : "The run is open: who reads the log can read every agent's update. --privacy hides"
                 + " them.");
+    if (defined.hasNoise()) {
+      Protection.of(defined, List::of).promise().forEach(out::println);
+      say("%s", data.aboutRecords());
+    }
     say(
         "Kafka at %s, schema registry at %s",
         log.cluster().bootstrapServers(), log.cluster().registryUrl());

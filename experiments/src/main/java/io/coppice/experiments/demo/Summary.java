@@ -106,6 +106,7 @@ record Summary(
         "%nAfter %d rounds: %s.%n",
         view.lastClosedRound() + 1, verdict.map(Verdict::toString).orElse("accuracy unknown"));
     verdict.flatMap(Verdict::recall).ifPresent(recall -> out.printf("Recall: %s.%n", recall));
+    view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));
     out.printf("%n%-28s %14s %14s %8s%n", "", "this run", "conventional", "ratio");
     row(out, "model size", modelBytes, conventional.modelBytes);

@@ -28,6 +28,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.privacy.LocalPartners;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -218,8 +219,9 @@ public final class Federation implements AutoCloseable {
     if (!keepers.isEmpty()) {
       return;
     }
-    Map<String, ByteBuffer> known =
-        run.isPrivate() ? LocalPartners.known(name -> key(directory, name).pair()) : Map.of();
+    Map<String, ByteBuffer> known = new HashMap<>();
+    run.partners()
+        .forEach(one -> known.put(one.getName(), key(directory, one.getName()).publicKey()));
     for (String name : run.keepers()) {
       KeeperService keeper =
           closeLater(
@@ -228,7 +230,7 @@ public final class Federation implements AutoCloseable {
                   new KeeperIdentity(
                       name,
                       key(directory, name).pair(),
-                      new Owner(Consent.TRIAL, Agreements.to(known)),
+                      new Owner(Consent.TRIAL, Agreements.to(known, Settings.LEAST_PARTNERS)),
                       true),
                   created(directory.resolve("keepers").resolve(name)),
                   new SimpleMeterRegistry()));
@@ -253,7 +255,8 @@ public final class Federation implements AutoCloseable {
     for (int a = 0; a < data.size(); a++) {
       String id = LocalPartners.agentId(a, data.size());
       AgentIdentity identity =
-          new AgentIdentity(id, key(directory, id), Consent.TRIAL, Optional.empty());
+          new AgentIdentity(
+              id, key(directory, id), Consent.TRIAL, Optional.empty(), Optional.empty());
       AgentMetrics metrics = new AgentMetrics(meters, id, run.id());
       AgentData own = data.get(a);
       agents.add(new AgentRunner(log, run, identity, () -> own, device, link, metrics));

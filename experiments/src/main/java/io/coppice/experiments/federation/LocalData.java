@@ -149,6 +149,11 @@ public final class LocalData {
     return choices;
   }
 
+  /** What noise protects as one record, in a sentence. */
+  public String aboutRecords() {
+    return train.aboutRecords();
+  }
+
   public Dataset test() {
     return test;
   }
@@ -202,10 +207,24 @@ public final class LocalData {
         UserError.reading("--partition", () -> partitioner.split(train, expected, run.getSeed()))) {
       agents.add(new AgentData(train.subset(share), Optional.empty(), initialPruning));
     }
-    if (definition.isPrivate()) {
+    if (definition.hasNoise()) {
+      checkRecords(definition, agents);
+    } else if (definition.isPrivate()) {
       checkPeople(agents);
     }
     return agents;
+  }
+
+  /** Each agent limits a record by itself, so a person at two agents would count twice. */
+  private void checkRecords(RunDefinition run, List<AgentData> agents) {
+    UserError.reading("--data", () -> run.fit(train, true));
+    if (agents.stream().mapToInt(agent -> agent.train().records().length).sum()
+        > train.records().length) {
+      throw UserError.badInput(
+          "--partition %s gives samples of one person to several agents, which privacy.epsilon"
+              + " does not cover; use another one, or fewer agents.",
+          partition);
+    }
   }
 
   /** Otherwise agents would refuse, and the run would wait for them. */

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -181,6 +182,29 @@ public final class Dataset {
   /** Number of different {@linkplain #person people}. */
   public int people() {
     return (int) IntStream.range(0, size()).mapToLong(this::person).distinct().count();
+  }
+
+  /**
+   * The samples of each record: all with the same name, or a single one. Equal samples without a
+   * name stay apart, because they may be of different people.
+   */
+  public int[][] records() {
+    Map<Long, Integer> first = new HashMap<>();
+    return groupedBy(i -> people.isNamed(at(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
+  }
+
+  /** What counts as one of the {@link #records}, in a sentence. */
+  public String aboutRecords() {
+    return people
+        .column()
+        .map(
+            name ->
+                format(
+                    "All samples with the same %s count as one record; there are %,d.",
+                    name, records().length))
+        .orElse(
+            "Each sample counts as one record, so a person with several is protected less. If a"
+                + " column names people, write 'together: COLUMN' in data.yaml.");
   }
 
   /** The samples in groups that must stay together when the data is divided. */
@@ -376,6 +400,20 @@ public final class Dataset {
   }
 
   /**
+   * The same for differential privacy, where no definition may give one record more influence. Any
+   * number of unknown classes is left out, because a refusal would tell that number. People stay
+   * the same, even if the run takes their names as its label.
+   *
+   * @throws DataFormatException if a column is missing, or a row is in samples of several records
+   */
+  public Dataset fitByRecord(DataSpec spec, io.coppice.learning.nn.Shape input) {
+    people.checkWindows();
+    Dataset fitted = shaped(input, spec.pictureFit()).fit(spec, 1);
+    return new Dataset(
+        fitted.shape, fitted.pixels, fitted.labels, people, fitted.view, fitted.notes);
+  }
+
+  /**
    * All samples as inputs of a run's network, in their order. They need no classes, because the
    * network will predict them.
    *
@@ -392,8 +430,15 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing, or too many samples are of unknown classes
    */
   public Dataset fit(DataSpec spec) {
+    return fit(spec, spec.leftOut());
+  }
+
+  private Dataset fit(DataSpec spec, double leftOut) {
     Dataset all = labelledBy(spec.label(), spec.target());
-    return all.labelled().counting(all, ", because they have no label.").prepare(spec).known(spec);
+    return all.labelled()
+        .counting(all, ", because they have no label.")
+        .prepare(spec)
+        .known(spec, leftOut);
   }
 
   /** Says how many of all samples these lack, and why. */
@@ -456,7 +501,7 @@ public final class Dataset {
   }
 
   /** Leaves out the samples whose class the run does not know, unless there are too many. */
-  private Dataset known(DataSpec spec) {
+  private Dataset known(DataSpec spec, double leftOut) {
     int[] known = IntStream.range(0, size()).filter(this::isKnown).toArray();
     if (known.length == size()) {
       return this;
@@ -467,7 +512,7 @@ public final class Dataset {
         String.format(
             "%sThere is no class '%s' in this run; its classes are %s.",
             unknown.place(), unknown.name(), DataSpec.listed(spec.classes()));
-    if (size() - known.length > spec.leftOut() * size()) {
+    if (size() - known.length > leftOut * size()) {
       throw new DataFormatException(reason);
     }
     return subset(known).counting(this, ". " + reason);

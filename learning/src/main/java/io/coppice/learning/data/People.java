@@ -108,9 +108,43 @@ final class People {
   /** Capital letters and zeros in front make no other person. A gap names nobody. */
   private long name(Column column, int sample) {
     String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
-    return name.isEmpty() || Gaps.isNoNumber(name)
+    return isGap(name)
         ? content.applyAsLong(sample)
         : SplitMix64.seed(name.replaceFirst("^0+", ""));
+  }
+
+  private static boolean isGap(String name) {
+    return name.isEmpty() || Gaps.isNoNumber(name.toLowerCase(Locale.ROOT));
+  }
+
+  boolean isNamed(int sample) {
+    return person.isPresent() && !isGap(person.get().text(rows[sample]));
+  }
+
+  /** The column that names people. */
+  Optional<String> column() {
+    return person.map(Column::name);
+  }
+
+  /** Refuses a time series in which one row, or one person, changes the windows of others. */
+  void checkWindows() {
+    int window = table.map(own -> own.options().window()).orElse(1);
+    if (table.isPresent() && table.get().options().stride() != window) {
+      throw new DataFormatException(
+          "With privacy.epsilon, windows must not overlap or skip rows; leave stride out of"
+              + " data.yaml.");
+    }
+    person.ifPresent(
+        column -> {
+          for (int last : rows) {
+            if (IntStream.range(last + 1 - window, last)
+                .anyMatch(row -> column.word(row) != column.word(last))) {
+              throw new DataFormatException(
+                  "With privacy.epsilon, a window must have one %s; write a file for each.",
+                  column.name());
+            }
+          }
+        });
   }
 
   /** For each sample, a number that it shares with all that must stay with it. */

@@ -101,7 +101,7 @@ public final class CFile {
     int outputs = model.architecture().classes();
     call("return cp_answer", values, "output", outputs);
     return """
-        /* Made by Coppice from run %s, after round %s. C99; needs no library and no heap.
+        /* Made by Coppice from run %s, after round %s. C99; needs no library and no heap.%s
          *
          * The input has %s each of:
          *   %s
@@ -119,6 +119,7 @@ public final class CFile {
         .formatted(
             quoted(model.run()),
             model.round(),
+            model.privacy().isEmpty() ? "" : "\n * " + quoted(model.privacy()),
             in.height() + " x " + in.width() + " values, row by row, for",
             String.join("\n *   ", inputs),
             classes.isEmpty()

@@ -38,6 +38,7 @@ public final class OnnxFile {
   private static final String ROUND = "coppice.round";
   private static final String MASK_VERSION = "coppice.maskVersion";
   private static final String NETWORK = "coppice.network";
+  private static final String PRIVACY = "coppice.privacy";
 
   /** ONNX 1.10. Older runtimes read it, too. */
   private static final int FORMAT_VERSION = 8;
@@ -131,7 +132,8 @@ public final class OnnxFile {
           // The last layer already gives numbers in their unit.
           data.target().map(t -> data.predicting(new Target(0, 1, t.unit()))).orElse(data),
           Mask.ofNonZero(read.layout(), parameters),
-          parameters);
+          parameters,
+          about.getOrDefault(PRIVACY, ""));
     } catch (IllegalArgumentException e) {
       throw new DataFormatException(e, file + " has invalid metadata: " + e.getMessage());
     }
@@ -200,6 +202,9 @@ public final class OnnxFile {
     metadata.put(NETWORK, model.architecture().network());
     metadata.put(OnnxNetwork.LOSS, model.loss().name());
     metadata.put(PreparationGraph.METADATA, model.data().toJson().toString());
+    if (!model.privacy().isEmpty()) {
+      metadata.put(PRIVACY, model.privacy());
+    }
     return metadata;
   }
 }

@@ -17,6 +17,7 @@ import io.coppice.learning.nn.Loss;
  * @param loss what it was trained with, which also turns its logits into probabilities
  * @param data how classes are numbered and features scaled
  * @param parameters all parameters, in layout order, pruned ones with any value; not copied
+ * @param privacy sentences on how noise protects its training data; empty if it does not
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TrainedModel(
@@ -27,7 +28,21 @@ public record TrainedModel(
     Loss loss,
     DataSpec data,
     Mask mask,
-    float[] parameters) {
+    float[] parameters,
+    String privacy) {
+
+  /** A model that was trained without noise. */
+  public TrainedModel(
+      String run,
+      int round,
+      int maskVersion,
+      Architecture architecture,
+      Loss loss,
+      DataSpec data,
+      Mask mask,
+      float[] parameters) {
+    this(run, round, maskVersion, architecture, loss, data, mask, parameters, "");
+  }
 
   /**
    * @throws IllegalArgumentException if mask or parameters belong to another architecture
@@ -44,7 +59,8 @@ public record TrainedModel(
 
   /** The same model in another form. */
   TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
-    return new TrainedModel(run, round, maskVersion, other, loss, data, otherMask, otherParameters);
+    return new TrainedModel(
+        run, round, maskVersion, other, loss, data, otherMask, otherParameters, privacy);
   }
 
   public ParameterLayout layout() {

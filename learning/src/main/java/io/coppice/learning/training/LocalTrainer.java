@@ -105,6 +105,20 @@ public final class LocalTrainer implements AutoCloseable {
     return new LocalUpdate(fitting.activeDelta(model), lossSum / samples, done);
   }
 
+  /**
+   * One step of size 1 on a single sample.
+   *
+   * @param after takes the active parameters, in layout order
+   */
+  void step(Dataset data, int sample, float[] model, Mask mask, float[] after) {
+    int[] samples = {sample};
+    check(data, samples, 1, model, null);
+    fitting.load(model, mask, true);
+    fitting.batch().forward(data, samples, 0);
+    fitting.network().train(fitting.batch().logitGradient(), 1, Collect.NOTHING);
+    fitting.network().store(after);
+  }
+
   /** How the prunable layers were computed in the last round, in layout order. */
   public List<Network.LayerChoice> choices() {
     return fitting.network().choices();

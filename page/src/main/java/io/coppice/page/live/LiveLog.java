@@ -124,7 +124,7 @@ public final class LiveLog implements AutoCloseable {
     private void define(Entry entry, LogReader reader) {
       RunRecords.definition(entry, log.serdes(), reader.partitions(Topic.RUNS), new IgnoredLog())
           .filter(run -> !state.has(run.id()))
-          .ifPresent(run -> state.add(new RunView(log.serdes(), run, reader)));
+          .ifPresent(run -> state.add(new RunView(log.serdes(), run, reader, log::runs)));
     }
   }
 }

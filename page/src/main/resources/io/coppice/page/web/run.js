@@ -85,6 +85,9 @@ function hero(live, status, run, moment, redraw) {
         <div class="more">
           <p class="lead">${sentence(status, moment)}</p>
           ${moment.hasBegun ? numbers(status, moment) : nothing} ${troubles(live, status, moment)}
+          ${status.protection
+            ? html`<p class="noise">${status.protection.join(' ')} <strong>In this run, ${status.spent}.</strong></p>`
+            : nothing}
           ${moment.hasBegun
             ? html`<p class="next"><a href=${`#/run/${status.run}/proof`}>Verify this run</a></p>`
             : nothing}

@@ -65,7 +65,7 @@ class LiveRunsTest {
   /** Starts a run and opens its first round for so many agents. */
   private void start(RunDefinition run, int agents) {
     state = new RunState(run);
-    runs.add(new RunView(serdes, run, null));
+    runs.add(new RunView(serdes, run, null, List::of));
     ledger(new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (int agent = 0; agent < agents; agent++) {
       ByteBuffer key = run.isPrivate() ? run.trustedKey("agent-" + agent).orElseThrow() : NONE;

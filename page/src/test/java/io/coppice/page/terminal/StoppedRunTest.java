@@ -24,6 +24,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import org.jline.utils.AttributedString;
 import org.junit.jupiter.api.Test;
@@ -107,7 +108,8 @@ class StoppedRunTest {
         new RunView(
             new LogSerdes(new InMemoryRegistry()),
             RunDefinition.of(Definitions.run("watched").build(), 0),
-            null);
+            null,
+            List::of);
     assertThat(LiveDisplay.lines(view, 24, 65))
         .extracting(AttributedString::toString)
         .first()

@@ -143,6 +143,13 @@ public final class Continuation {
     if (!policy.equals(run.getPruning().getPolicy()) || hasDensity(draft)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
+    boolean hasNoise =
+        draft.text(Settings.EPSILON).isPresent()
+            ? draft.hasNoise()
+            : earlier.hasNoise() && next.isPrivate();
+    if (hasNoise != earlier.hasNoise()) {
+      dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)");
+    }
     DEPENDS.forEach(
         (keys, other) -> {
           String before = Settings.find(other).orElseThrow().text(run).orElse("false");

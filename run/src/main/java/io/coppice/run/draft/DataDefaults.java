@@ -235,14 +235,21 @@ public final class DataDefaults {
   /** Whether a choice counts, because nobody has made another one. */
   public static boolean isOpen(Choice choice, RunDraft draft) {
     boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
-    return !isInFile && draft.text(choice.key()).isEmpty();
+    boolean isFixed = choice.key().startsWith("training.") && draft.hasNoise();
+    return !isInFile && !isFixed && draft.text(choice.key()).isEmpty();
   }
 
-  /** Says which settings follow from the data, and why. */
-  public static void explain(List<Choice> choices, PrintWriter out) {
+  /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */
+  public static void explain(List<Choice> choices, RunDraft draft, PrintWriter out) {
+    explain("Chosen for this data; options change it", choices, 21, out);
+    explain("Follows from privacy.epsilon", draft.noiseChoices(), 29, out);
+  }
+
+  private static void explain(String title, List<Choice> choices, int width, PrintWriter out) {
     if (!choices.isEmpty()) {
-      out.printf("%nChosen for this data; options change it:%n");
-      choices.forEach(c -> out.printf("  %-21s %-6s %s%n", c.key(), c.value(), c.reason()));
+      out.printf("%n%s:%n", title);
+      choices.forEach(
+          c -> out.printf("  %-" + width + "s %-6s %s%n", c.key(), c.value(), c.reason()));
       out.println();
       out.flush();
     }

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
@@ -35,6 +36,7 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -63,6 +65,18 @@ public final class RunDraft {
   private static final String PRIVACY = "privacy";
   private static final String FILE = "model.file";
   private static final String PATIENCE = "evaluation.patience";
+
+  /** Defaults of runs with noise. */
+  private static final List<Choice> WITH_NOISE =
+      List.of(
+          new Choice("rounds", "50", "more rounds need more noise"),
+          new Choice(POLICY, "none", "pruning costs accuracy under noise"),
+          new Choice("training.local-steps", "1", "a round is one step on all records"),
+          new Choice("training.batch", "1", "each record is limited by itself"),
+          new Choice("training.learning-rate", "0.1", "the most that a record adds"),
+          new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
+          new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"),
+          new Choice("training.server-learning-rate", "0.01", "small steps suit noise"));
 
   /**
    * @param place start of messages about it, such as the line in a file
@@ -211,13 +225,30 @@ public final class RunDraft {
     RunDraft draft = new RunDraft(this);
     draft.given.keySet().removeIf(key -> key.startsWith(PRIVACY));
     draft.defaults.put(PRIVACY, "false");
+    draft.inherited.remove(Settings.EPSILON);
     return draft;
   }
 
   /** Whether the run is private, as far as this draft says. */
   public boolean isPrivate() {
-    String byDefault = defaults.getOrDefault(PRIVACY, "false");
+    String byDefault = hasNoise() ? "true" : defaults.getOrDefault(PRIVACY, "false");
     return text(PRIVACY).orElse(byDefault).equals("true");
+  }
+
+  /** Whether the run has {@code privacy.epsilon}. */
+  public boolean hasNoise() {
+    return text(Settings.EPSILON)
+        .map(text -> !text.equals("none"))
+        .orElse(inherited.containsKey(Settings.EPSILON));
+  }
+
+  /** The settings that follow from {@code privacy.epsilon}, because nothing else decides them. */
+  public List<Choice> noiseChoices() {
+    return WITH_NOISE.stream()
+        .filter(choice -> hasNoise() && !given.containsKey(choice.key()))
+        .filter(
+            choice -> !defaults.containsKey(choice.key()) && !inherited.containsKey(choice.key()))
+        .toList();
   }
 
   /** A copy with another policy, without the settings that only the old policy uses. */
@@ -320,6 +351,9 @@ public final class RunDraft {
     run.setEvaluation(new Evaluation());
     run.setEncoding(new Encodings());
     run.setData(LogData.write(readData(found)));
+    Map<String, String> chosen = new HashMap<>(defaults);
+    noiseChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));
+    chosen.put(PRIVACY, String.valueOf(isPrivate()));
     Set<String> read = new HashSet<>();
     for (Setting setting : Settings.ALL) {
       if (setting.key().startsWith(DATA)) {
@@ -330,7 +364,7 @@ public final class RunDraft {
         continue; // it may depend on what is wrong
       }
       if (value == null
-          && !defaults.containsKey(setting.key())
+          && !chosen.containsKey(setting.key())
           && inherited.containsKey(setting.key())) {
         setting.set(run, inherited.get(setting.key()));
         read.add(setting.key());
@@ -339,8 +373,8 @@ public final class RunDraft {
       String text =
           value != null
               ? value.text()
-              : defaults.containsKey(setting.key())
-                  ? defaults.get(setting.key())
+              : chosen.containsKey(setting.key())
+                  ? chosen.get(setting.key())
                   : setting.fallback().apply(run);
       Optional<String> problem =
           text == null ? Optional.empty() : read(setting, text, run, found.isEmpty());
@@ -397,9 +431,13 @@ public final class RunDraft {
         return Optional.of(refusal(setting.key(), setting.kind().words()));
       }
       boolean isSet = setting.set(run, plain);
-      return isSet || !complete || !given.containsKey(setting.key())
+      return isSet || plain == null || !complete || !given.containsKey(setting.key())
           ? Optional.empty()
-          : Optional.of(setting.key() + " has no effect: the run has no initial pruning.");
+          : Optional.of(
+              setting.key()
+                  + (setting.key().startsWith(PRIVACY)
+                      ? " needs a private run, which has keepers; use --privacy."
+                      : " has no effect: the run has no initial pruning."));
     } catch (NumberFormatException e) {
       return Optional.of(refusal(setting.key(), setting.kind().words()));
     } catch (IllegalArgumentException | IllegalStateException e) {

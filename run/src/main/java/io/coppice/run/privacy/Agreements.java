@@ -25,12 +25,22 @@ public interface Agreements {
     return toRun(partners);
   }
 
+  /** The same for a run with noise. It needs no question if the owner knows all its partners. */
+  default Optional<Boolean> toRunWithNoise(Set<Partner> partners) {
+    return partners.stream().allMatch(this::knows) ? Optional.of(true) : toRun(partners);
+  }
+
   /**
-   * Agrees to one set. Nobody can be asked, so rounds may close without stragglers.
+   * Agrees to one set, and to no sum that lacks one of them.
    *
    * @param keys public keys by name
    */
   static Agreements to(Map<String, ByteBuffer> keys) {
+    return to(keys, keys.size());
+  }
+
+  /** Agrees to one set, and to sums of at least so many of them. */
+  static Agreements to(Map<String, ByteBuffer> keys, int quorum) {
     return new Agreements() {
       @Override
       public boolean knows(Partner partner) {
@@ -45,7 +55,7 @@ public interface Agreements {
 
       @Override
       public Optional<Boolean> toSum(Set<Partner> partners) {
-        return Optional.of(true);
+        return Optional.of(partners.size() >= quorum);
       }
     };
   }

@@ -76,8 +76,8 @@ public record Consent(Optional<String> definition, int samples) {
           "Run %s has the definition %s, but --definition allows only %s."
               .formatted(run.getRunId(), digest.substring(0, LEAST_DIGITS), definition.get()));
     }
-    if (run.getPrivacy() == null) {
-      return Optional.empty();
+    if (run.getPrivacy() == null || RecordPrivacy.isIn(run)) {
+      return Optional.empty(); // noise protects against any settings and any weights
     }
     if (run.getModel() != null && definition.isEmpty()) {
       return Optional.of(

@@ -23,6 +23,9 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
   private static final long UPLOAD_LIMIT = 1L << 62;
   private static final long DELTA_LIMIT = 1L << 30;
 
+  /** With noise, an agent's numbers stay below 2^24. So a float holds them without rounding. */
+  private static final int EXACT_SHARES = 64;
+
   /** The conversion for a run. */
   public static FixedPoint of(RunDefinition run, ShardKind kind) {
     return of(kind, deltaUnit(run));
@@ -41,7 +44,12 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
 
   /** The smallest power of two with which the updates of all trusted agents stay in the limit. */
   public static double deltaUnit(RunDefinition run) {
-    double least = run.definition().getPrivacy().getRange() * agents(run) / DELTA_LIMIT;
+    double range = run.definition().getPrivacy().getRange();
+    double largest =
+        run.hasNoise()
+            ? range * Math.max(agents(run), EXACT_SHARES) + RecordPrivacy.room(run.definition())
+            : range * agents(run);
+    double least = largest / DELTA_LIMIT;
     double power = Math.scalb(1.0, Math.getExponent(least));
     return power < least ? 2 * power : power;
   }

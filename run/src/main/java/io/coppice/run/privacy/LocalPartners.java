@@ -3,13 +3,10 @@ package io.coppice.run.privacy;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
-import java.nio.ByteBuffer;
 import java.security.KeyPair;
 import java.time.LocalDate;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
@@ -31,32 +28,43 @@ public final class LocalPartners {
   }
 
   /**
-   * Adds partners and their agents to a private run.
+   * Adds partners and their agents to a private run: as many as {@code privacy.quorum} asks for.
    *
    * @param keys gives the key of a partner or agent
    */
   public static RunDraft join(RunDraft draft, Function<String, KeyPair> keys) {
     int count = draft.open().withPolicy("none").complete().getParticipation().getExpectedAgents();
     List<String> agents = IntStream.range(0, count).mapToObj(a -> agentId(a, count)).toList();
+    int partners =
+        draft
+            .text("privacy.quorum")
+            .filter(text -> text.matches("[3-9]|10"))
+            .map(Integer::parseInt)
+            .orElse(NAMES.size());
+    List<String> names =
+        IntStream.range(0, Math.max(NAMES.size(), Math.min(partners, count)))
+            .mapToObj(p -> "partner-" + (char) ('a' + p))
+            .toList();
     return draft
-        .orElse("agents.trusted-keys", String.join("\n", trusted(agents, keys)))
-        .orElse("privacy.partners", String.join("\n", partners(keys)));
+        .orElse("agents.trusted-keys", String.join("\n", trusted(agents, names, keys)))
+        .orElse("privacy.partners", String.join("\n", partners(names, keys)));
   }
 
   /** The lines of {@code privacy.partners}. */
-  public static List<String> partners(Function<String, KeyPair> keys) {
-    return NAMES.stream()
+  public static List<String> partners(List<String> names, Function<String, KeyPair> keys) {
+    return names.stream()
         .map(name -> TrustedKeysFile.line(name, keys.apply(name).getPublic()))
         .toList();
   }
 
   /** The lines of {@code agents.trusted-keys}. */
-  public static List<String> trusted(List<String> agents, Function<String, KeyPair> keys) {
+  public static List<String> trusted(
+      List<String> agents, List<String> names, Function<String, KeyPair> keys) {
     return IntStream.range(0, agents.size())
         .mapToObj(
             a -> {
               String id = agents.get(a);
-              String partner = NAMES.get(a % NAMES.size());
+              String partner = names.get(a % names.size());
               return TrustedKeysFile.line(
                   Voucher.sign(
                       id,
@@ -66,12 +74,5 @@ public final class LocalPartners {
                       keys.apply(partner).getPrivate()));
             })
         .toList();
-  }
-
-  /** The public keys of all partners, by name. */
-  public static Map<String, ByteBuffer> known(Function<String, KeyPair> keys) {
-    Map<String, ByteBuffer> known = new TreeMap<>();
-    NAMES.forEach(name -> known.put(name, Signatures.encode(keys.apply(name).getPublic())));
-    return known;
   }
 }

@@ -70,6 +70,21 @@ final class PadSecret {
   }
 
   /**
+   * A secret of the keeper alone, for the noise of one sum. It is the same after a crash. Otherwise
+   * the mean of two answers would have less noise.
+   *
+   * @param sum a digest of everything that makes the sum
+   */
+  static PadSecret ofKeeper(RunKeys keys, ByteBuffer sum) throws GeneralSecurityException {
+    var both =
+        HKDFParameterSpec.ofExtract()
+            .addIKM(keys.x25519().getPrivate().getEncoded())
+            .addIKM(keys.mlKem().getPrivate().getEncoded());
+    return new PadSecret(
+        KDF.getInstance("HKDF-SHA256").deriveKey("Generic", both.extractOnly()), sum);
+  }
+
+  /**
    * The pad of a shard.
    *
    * @param bytes its length

@@ -6,13 +6,15 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
  * A keeper's part of a round's sum: minus the pads that it shares with the contributors. The parts
- * of all keepers together unblind the sum, and nothing else.
+ * of all keepers together unblind the sum, and nothing else. With {@code privacy.epsilon}, each
+ * part also has all the noise that the guarantee needs.
  */
 public final class Unblinder {
 
@@ -22,21 +24,29 @@ public final class Unblinder {
   private final String keeper;
   private final RunKeys keys;
   private final KeeperKeys published;
+  private final ByteBuffer list;
   private final List<PadSecret> secrets = new ArrayList<>();
 
   /**
    * @param keeper whose part it is
    * @param keys its private keys
    * @param published the same keys in the log
+   * @param list digest of the list of contributors
    */
   public Unblinder(
-      RunDefinition run, int round, String keeper, RunKeys keys, KeeperKeys published) {
+      RunDefinition run,
+      int round,
+      String keeper,
+      RunKeys keys,
+      KeeperKeys published,
+      ByteBuffer list) {
     this.run = run;
     this.definition = ContentDigest.of(run.definition());
     this.round = round;
     this.keeper = keeper;
     this.keys = keys;
     this.published = published;
+    this.list = list;
   }
 
   /**
@@ -63,9 +73,33 @@ public final class Unblinder {
       for (PadSecret secret : secrets) {
         sum.subtract(secret.pad(kind, shard, count * bytesPerValue));
       }
+      if (run.hasNoise()) {
+        sum.add(noise(shard, count));
+      }
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("The round cannot be unblinded: " + e.getMessage(), e);
     }
     return sum.toBytes();
+  }
+
+  /** Normal numbers by the method of Box and Muller. Such runs have no shards but deltas. */
+  private ByteBuffer noise(int shard, int count) throws GeneralSecurityException {
+    ByteBuffer random =
+        PadSecret.ofKeeper(keys, ContentDigest.ofValues("Noise", definition, round, list))
+            .pad(ShardKind.DELTA, shard, 2 * Long.BYTES * count)
+            .order(ByteOrder.LITTLE_ENDIAN);
+    double deviation = RecordPrivacy.deviation(run, round);
+    ByteBuffer noise = ByteBuffer.allocate(Integer.BYTES * count).order(ByteOrder.LITTLE_ENDIAN);
+    while (noise.hasRemaining()) {
+      double radius = Math.sqrt(-2 * StrictMath.log(uniform(random)));
+      double normal = radius * StrictMath.cos(2 * Math.PI * uniform(random));
+      noise.putInt((int) Math.rint(deviation * normal));
+    }
+    return noise.flip();
+  }
+
+  /** Above 0, and at most 1. */
+  private static double uniform(ByteBuffer random) {
+    return ((random.getLong() >>> 11) + 1) * 0x1p-53;
   }
 }

@@ -4,6 +4,7 @@ import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
@@ -51,6 +52,15 @@ public record Kind(
 
   Kind needing(String... settings) {
     return new Kind(words, reader, allows, writer, Set.of(settings), file);
+  }
+
+  /** The word none unsets it, even if an earlier run had it. */
+  Kind orNone() {
+    return new Kind(
+        words + ", or none",
+        (text, run) -> text.equals("none") ? Optional.empty() : reader.apply(text, run),
+        allows,
+        writer);
   }
 
   Kind orFile(String regex) {

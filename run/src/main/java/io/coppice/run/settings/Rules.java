@@ -8,10 +8,12 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
@@ -80,6 +82,9 @@ public final class Rules {
     }
     if (rules.problems.isEmpty()) {
       rules.data();
+    }
+    if (rules.problems.isEmpty() && RecordPrivacy.isIn(run)) {
+      rules.noise();
     }
     return rules.problems;
   }
@@ -224,6 +229,40 @@ public final class Rules {
         run.getSignatures() == SignatureRule.REQUIRED,
         "privacy",
         "In a private run all agents must sign.");
+  }
+
+  /** Rejects what noise does not cover. */
+  private void noise() {
+    RunDefinition defined = RunDefinition.of(run, 0);
+    LocalTraining training = run.getTraining();
+    expect(
+        training.getLocalSteps() == 1,
+        "training.local-steps",
+        "With privacy.epsilon, a second step would see the records before there is noise; leave"
+            + " training.local-steps out.");
+    // Versions that do not know epsilon stay away from a run with one sample per round.
+    expect(
+        training.getBatchSize() == 1,
+        "training.batch",
+        "With privacy.epsilon, agents use all records, one at a time; leave training.batch out.");
+    expect(
+        defined.upload() == NOTHING,
+        "pruning.policy",
+        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, iterative"
+            + " or snip.",
+        run.getPruning().getPolicy());
+    expect(
+        defined.layout().tensors().stream().allMatch(tensor -> tensor.role().learned()),
+        "model.network",
+        "Batch normalisation mixes records, so privacy.epsilon rules it out; use a network with"
+            + " layer or group normalisation, or without any.");
+    double rate = training.getLearningRate();
+    double range = run.getPrivacy().getRange() / rate;
+    expect(
+        rate >= 0.001 && rate <= 10 && range >= 1 && range <= 100_000,
+        "training.learning-rate",
+        "With privacy.epsilon, training.learning-rate must be from 0.001 to 10, and privacy.range"
+            + " 1 to 100,000 times as large; leave both out.");
   }
 
   private void partners(Privacy privacy) {

@@ -9,6 +9,7 @@ import static io.coppice.run.settings.Kind.whole;
 
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -46,6 +47,11 @@ public final class Settings {
 
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
   private static final double USUAL_RANGE = 16;
+
+  /** With noise, an update is a sum over all records. */
+  private static final double RECORDS_RANGE = 1000;
+
+  public static final String EPSILON = "privacy.epsilon";
 
   /**
    * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
@@ -183,12 +189,19 @@ public final class Settings {
                   custom("names of partners, such as [a, b, c]", Settings::names, Settings::list),
                   "all partners",
                   "Partners that run a keeper; an update stays secret as long as one is honest")
-              .otherwise(Settings::partners),
+              .otherwise(run -> partners(run).isEmpty() ? null : list(partners(run))),
           Setting.of(
-              "privacy.quorum",
-              atLeast(LEAST_PARTNERS),
-              "3",
-              "Partners whose agents must contribute to a round"),
+                  "privacy.quorum",
+                  atLeast(LEAST_PARTNERS),
+                  "all partners",
+                  "Partners whose agents must contribute to a round")
+              .otherwise(run -> String.valueOf(Math.max(LEAST_PARTNERS, partners(run).size()))),
+          Setting.of(
+                  EPSILON,
+                  number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
+                  "none",
+                  "Noise protects single records (differential privacy): 8 is usual, 1 is strict")
+              .otherwise(run -> null),
           Setting.of(
                   "training.local-steps",
                   atLeast(1),
@@ -220,9 +233,13 @@ public final class Settings {
           Setting.of(
                   "privacy.range",
                   ABOVE_ZERO,
-                  "16 x training.learning-rate",
+                  "16 x training.learning-rate; 1000 x with privacy.epsilon",
                   "Largest change of a parameter in a round; larger ones are clipped")
-              .otherwise(run -> String.valueOf(USUAL_RANGE * run.getTraining().getLearningRate())),
+              .otherwise(
+                  run ->
+                      String.valueOf(
+                          (RecordPrivacy.isIn(run) ? RECORDS_RANGE : USUAL_RANGE)
+                              * run.getTraining().getLearningRate())),
           Setting.of(
               "training.weights",
               choice(UpdateWeights.values()),
@@ -453,10 +470,10 @@ public final class Settings {
     return String.join(", ", ((List<?>) names).stream().map(String::valueOf).toList());
   }
 
-  private static String partners(TrainingRun run) {
+  private static List<String> partners(TrainingRun run) {
     return run.getPrivacy() == null || run.getPrivacy().getPartners() == null
-        ? null
-        : list(run.getPrivacy().getPartners().stream().map(Partner::getName).toList());
+        ? List.of()
+        : run.getPrivacy().getPartners().stream().map(Partner::getName).toList();
   }
 
   /** Imported networks have other names. */

@@ -2,6 +2,7 @@ package io.coppice.run.settings;
 
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.settings.Rules.Problem;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
@@ -15,7 +16,8 @@ import java.util.Optional;
 /**
  * Rules for private runs. With honest keepers nobody reads a single update, but a run can be
  * defined so that even the sums show single people. The operator defines runs, so every agent and
- * keeper applies these rules, too. An audit does not: earlier versions did not have them.
+ * keeper applies these rules, too. An audit does not: earlier versions did not have them. Runs with
+ * noise need none of them.
  */
 public final class SumRules {
 
@@ -52,7 +54,7 @@ public final class SumRules {
   /** What could show single people, in a definition that is valid otherwise. */
   public static List<Problem> problems(TrainingRun run) {
     SumRules rules = new SumRules(run);
-    if (run.getPrivacy() != null) {
+    if (run.getPrivacy() != null && !RecordPrivacy.isIn(run)) {
       rules.check();
     }
     return rules.problems;

@@ -73,11 +73,11 @@ public final class Absence {
           case NETWORK -> "it cannot compute this network";
           case PRIVACY -> "it takes part only in private runs with partners that it knows";
           case CONSENT -> "its owner has not agreed to this definition";
-          case UNANSWERED ->
-              "its owner has not answered yet; 'coppice join' asks about the partners";
+          case UNANSWERED -> "its owner has not answered yet; 'coppice join' asks";
           case DECLINED ->
               "its owner has not agreed to these partners; 'coppice run finish' ends the run";
           case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
+          case BUDGET -> "its owner's limit for privacy.epsilon does not allow this run";
           case KEYS -> "its keeper has lost its keys for this run; start a new run";
           case LOG -> "it has found a fault in the log; 'coppice audit verify' checks the log";
         };

@@ -31,6 +31,12 @@ public final class RunJson {
             .put("definedAt", Instant.ofEpochMilli(run.run().since()).toString());
     run.earlyEnd().ifPresent(end -> node.set("finishedEarly", of(end)));
     node.setAll(JSON.<ObjectNode>valueToTree(RunStatus.of(run)));
+    run.spent()
+        .ifPresent(
+            spent ->
+                run.protection()
+                    .promise()
+                    .forEach(node.put("spent", spent).putArray("protection")::add));
     run.mask().ifPresent(mask -> node.put("density", mask.density()));
     run.newestVerdict()
         .ifPresent(verdict -> verdict.writeTo(node.put("evaluatedRound", verdict.round())));

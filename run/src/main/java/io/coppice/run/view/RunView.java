@@ -14,6 +14,8 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
+import io.coppice.run.privacy.Protection;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
@@ -49,6 +51,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -93,6 +96,7 @@ public final class RunView implements AutoCloseable {
   }
 
   private final RunDefinition run;
+  private final Protection protection;
   private final RunRecords records;
   private final LogReader reader;
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();
@@ -137,7 +141,7 @@ public final class RunView implements AutoCloseable {
 
   /** Views one run from its start. */
   public RunView(Log log, RunDefinition run) {
-    this(log.serdes(), run, new LogReader(log.cluster()));
+    this(log.serdes(), run, new LogReader(log.cluster()), log::runs);
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     reader.followSince(TOPICS, partition, run.searchedSince());
   }
@@ -145,9 +149,13 @@ public final class RunView implements AutoCloseable {
   /**
    * Views one run through a reader that several views share. Its owner passes on the records with
    * {@link #take(Entry)}.
+   *
+   * @param all the runs of the log
    */
-  public RunView(LogSerdes serdes, RunDefinition run, LogReader reader) {
+  public RunView(
+      LogSerdes serdes, RunDefinition run, LogReader reader, Supplier<List<RunDefinition>> all) {
     this.run = run;
+    this.protection = Protection.of(run, all);
     this.cost = run.cost();
     this.slow = new SlowAgents(run);
     this.records = new RunRecords(serdes, run, new IgnoredLog());
@@ -159,7 +167,7 @@ public final class RunView implements AutoCloseable {
     Map<String, RunView> views = new LinkedHashMap<>();
     if (!runs.isEmpty()) {
       try (LogReader reader = new LogReader(log.cluster())) {
-        runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader)));
+        runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, log::runs)));
         long since = runs.stream().mapToLong(RunDefinition::searchedSince).min().orElseThrow();
         reader.followSince(TOPICS, since);
         Log.readToEnd(
@@ -428,6 +436,23 @@ public final class RunView implements AutoCloseable {
   /** Whether the open round waits for its keepers to unblind the sum. */
   public boolean isUnblinding() {
     return records.state().phase() == Phase.UNBLINDING;
+  }
+
+  public Protection protection() {
+    return protection;
+  }
+
+  /** How much of the run's own budget its sums have used; empty without noise. */
+  public Optional<String> spent() {
+    if (!run.hasNoise()) {
+      return Optional.empty();
+    }
+    double cost = RecordPrivacy.costOfRound(run);
+    return Optional.of(
+        "epsilon %s of %s is spent"
+            .formatted(
+                RecordPrivacy.epsilonText(cost * (lastClosedRound() + (isUnblinding() ? 2 : 1))),
+                RecordPrivacy.epsilonText(cost * (run.lastRound() + 1))));
   }
 
   public boolean isStopped() {

@@ -37,6 +37,7 @@ public record StatusLine(String label, String text) {
               .collect(Collectors.joining(", "));
       lines.add(new StatusLine("rejections", reasons));
     }
+    run.spent().ifPresent(spent -> lines.add(new StatusLine("records", spent)));
     run.mask().ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
     run.newestVerdict().ifPresent(verdict -> add(verdict, lines));
     run.newestClosedRound()

@@ -80,7 +80,8 @@ class BlindedRoundPropertyTest {
       for (int k = 0; k < keepers; k++) {
         String keeper = names.get(k);
         Unblinder unblinder =
-            new Unblinder(run, 3, keeper, keys.get(keeper), published.get(keeper));
+            new Unblinder(
+                run, 3, keeper, keys.get(keeper), published.get(keeper), ByteBuffer.allocate(32));
         int own = k;
         blinders.forEach(
             (agent, blinder) -> unblinder.add(agent, blinder.encapsulations().get(own)));

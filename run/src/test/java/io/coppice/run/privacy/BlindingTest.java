@@ -134,7 +134,8 @@ class BlindingTest {
   }
 
   private Unblinder unblinder(String keeper) {
-    return new Unblinder(run, 7, keeper, keys.get(keeper), published.get(keeper));
+    return new Unblinder(
+        run, 7, keeper, keys.get(keeper), published.get(keeper), ByteBuffer.allocate(32));
   }
 
   private ByteBuffer part(ShardKind kind, String keeper, List<String> agents) {

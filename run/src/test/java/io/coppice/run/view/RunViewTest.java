@@ -59,7 +59,7 @@ class RunViewTest {
     assertThat(run.layout().size()).isGreaterThan(10_000_000);
     RunState state = new RunState(run);
     long before = usedBytes();
-    RunView view = new RunView(serdes, run, null);
+    RunView view = new RunView(serdes, run, null, List::of);
     long empty = usedBytes();
 
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
@@ -107,7 +107,7 @@ class RunViewTest {
             Definitions.run("run").setTrustedKeys(List.of(Definitions.trusted("a", key))).build(),
             42);
     RunState state = new RunState(run);
-    RunView view = new RunView(serdes, run, null);
+    RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     stayAway(view, run, Signatures.newKeyPair());
     assertThat(RunStatus.of(view).missing())
@@ -193,7 +193,7 @@ assertThat(view.shortenedUpdates()).isOne();
                     .build());
     RunDefinition run = RunDefinition.of(prices.build(), 42);
     RunState state = new RunState(run);
-    RunView view = new RunView(serdes, run, null);
+    RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (String agent : List.of("a", "b")) {
       ledger(

@@ -1,0 +1,80 @@
+package io.coppice.run.privacy;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.user.Figures;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * What noise promises about a run and its model, in plain words. A model also knows what the
+ * earlier runs of its series have learnt, so they count, too.
+ *
+ * @param cost the square of mu, of the whole series; 0 if the run has no noise
+ * @param limits sentences on what the promise covers
+ */
+public record Protection(double cost, List<String> limits) {
+
+  /**
+   * @param all the runs of the log; asked only for a run with noise that continues another one
+   */
+  public static Protection of(RunDefinition run, Supplier<List<RunDefinition>> all) {
+    if (!run.hasNoise()) {
+      return new Protection(0, List.of());
+    }
+    Map<String, RunDefinition> others = new HashMap<>();
+    Continuation.from(run).ifPresent(_ -> all.get().forEach(one -> others.put(one.id(), one)));
+    List<String> limits = new ArrayList<>();
+    List<String> counted = new ArrayList<>();
+    List<String> bare = new ArrayList<>();
+    double cost = 0;
+    for (RunDefinition one = run; one != null; ) {
+      (one.hasNoise() ? counted : bare).addFirst(one.id());
+      cost += one.hasNoise() ? RecordPrivacy.cost(one.definition().getPrivacy().getEpsilon()) : 0;
+      var from = Continuation.from(one);
+      if (from.isEmpty() && one.definition().getModel() != null) {
+        limits.add("Records that the first weights were trained on are not protected.");
+      } else if (from.isPresent() && !others.containsKey(from.get().getRun())) {
+        limits.add(
+            "Run %s came before, and is not counted: it is not here."
+                .formatted(from.get().getRun()));
+      }
+      one = from.map(earlier -> others.remove(earlier.getRun())).orElse(null);
+    }
+    if (counted.size() > 1) {
+      limits.addFirst("That is for these runs together: " + Figures.list(counted, 12) + ".");
+    }
+    if (!bare.isEmpty()) {
+      limits.addFirst("Records of " + Figures.list(bare, 12) + " are not protected.");
+    }
+    limits.add(
+        "Not covered: other runs on the same records, test data, and the means, words and class"
+            + " shares in the definition.");
+    return new Protection(cost, limits);
+  }
+
+  /** Sentences about a run; none if it has no noise. */
+  public List<String> promise() {
+    return lines("Single records are protected (epsilon %s, delta 1e-5): who");
+  }
+
+  /** Sentences about its model. */
+  public List<String> ofModel() {
+    return lines(
+        "Trained with differential privacy for single records: epsilon %s, delta 1e-5, one honest"
+            + " keeper assumed. Who");
+  }
+
+  private List<String> lines(String start) {
+    String first =
+        start.formatted(RecordPrivacy.epsilonText(cost))
+            + " knows everything except whether one record was used, guesses right in at most "
+            + (int) Math.ceil(100 * RecordPrivacy.rightGuesses(cost))
+            + " of 100 cases. Chance is 50.";
+    return cost == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
+  }
+}
