@@ -9,6 +9,7 @@ import numpy as np
 from coppice.evaluation import Evaluator, check
 from coppice.flower import WRAP, Config, FlowerTrainer, NumPyClient
 from coppice.flower_app import AppTrainer, ClientApp, as_numpy, is_app
+from coppice.noise import Budget
 from coppice.partner import Invitation, Partner
 from coppice.reading import open_run
 from coppice.records import Arrays
@@ -40,6 +41,7 @@ def join(
         node_config: Config | None = None,
         run: str | None = None,
         open_runs: bool = False,
+        max_epsilon: float | str | None = None,
         directory: str | os.PathLike[str] | None = None,
         proxy: str | None = None,
 ) -> Arrays | None:
@@ -60,6 +62,8 @@ def join(
     node_config -- for a ClientApp, such as {"partition-id": 0, "num-partitions": 3}
     run        -- the id of the run whose weights you want
     open_runs  -- also takes part in runs that are not private; there, everybody can read your updates
+    max_epsilon -- how much all runs with noise together may reveal about one sample, such as 8, "none" or "8 always"
+                  (then you stay away from runs without noise); later starts remember it; by default, you are asked
     directory  -- keeps your key and your answers; by default, your name in the invitation
     proxy      -- such as http://user:password@proxy:3128; later starts remember it; "" for that of HTTPS_PROXY
     """
@@ -69,6 +73,8 @@ def join(
         raise Refused(f"You cannot take part: {fault}.")
     partner = Partner(invited, directory)
     try:
+        if max_epsilon is not None:
+            Budget(partner.directory).remember(str(max_epsilon))
         trainer.use_lots(partner.directory / "samples-python", partner.key.private_bytes_raw())
         return TakingPart(partner.connect(proxy), partner, trainer, run, open_runs).until_done()
     except KeyboardInterrupt:

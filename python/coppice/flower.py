@@ -78,6 +78,9 @@ class ClientTrainer(ABC):
         """Only the client knows its data."""
         return []
 
+    def record_fault(self) -> str:
+        return "it has privacy.epsilon, and a client cannot limit single records; give model=, data= and loss= instead"
+
     def arrange(self, tensors: list[Record]) -> str | None:
         """Clients have no names for their arrays, so only shapes can be compared."""
         theirs = [tensor["shape"] for tensor in tensors]

@@ -1,6 +1,7 @@
 """A partner's keeper: it takes back the pads of a round, so that the sum of all updates can be read, and no other."""
 
 import base64
+import math
 from pathlib import Path
 
 import numpy as np
@@ -9,9 +10,10 @@ from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 
 from coppice.model import Snapshot
+from coppice.noise import cost_of_round
 from coppice.partner import EPOCH, Partner, is_signed, public_bytes, today, voucher_content, write_secret
-from coppice.privacy import UNSIGNED, opened, total
-from coppice.records import Record, digest, octets, text
+from coppice.privacy import UNSIGNED, Numbers, hkdf_expand, hkdf_extract, noise, opened, reach, total
+from coppice.records import Record, digest, integer, octets, text
 from coppice.refused import Refused
 from coppice.relay import Log
 from coppice.run import SLACK_MILLIS, Run
@@ -138,7 +140,10 @@ class Keeper:
         def unblind(kind: str, shard: int, part: slice) -> bytes:
             count = part.stop - part.start
             pads = [secret.pad(kind, shard, count) for secret in secrets if secret]
-            return (-total([np.zeros(count, UNSIGNED[kind]), *pads])).tobytes()
+            taken = -total([np.zeros(count, UNSIGNED[kind]), *pads])
+            if self.run.has_noise and kind == "DELTA":  # agents send no other kind in such a run
+                taken += self.noise(number, list_digest, shard, count)
+            return taken.tobytes()
 
         self.memory.remember(number, list_digest)  # before anybody can read the answer
         submit(
@@ -149,9 +154,16 @@ class Keeper:
             unblind)
         return True
 
+    def noise(self, number: int, list_digest: bytes, shard: int, count: int) -> Numbers:
+        """All the noise that the guarantee needs. Two answers must have the same, or their mean would have less."""
+        keys = hkdf_extract(b"".join(key.private_bytes_raw() for key in self.memory.keys))
+        secret = hkdf_expand(keys, digest("Noise", octets(self.run.digest), integer(number), octets(list_digest)))
+        deviation = reach(self.run.definition, number) / math.sqrt(cost_of_round(self.run.definition))
+        return noise(secret, shard, count, deviation)
+
     def is_agreed(self, partners: Keys) -> bool:
         """A sum without a straggler shows as much as a run without it."""
-        absence = Sets(self.partner.directory).absence(partners)
+        absence = None if self.run.has_noise else Sets(self.partner.directory).absence(partners)
         if absence != self.absence:
             self.partner.report(self.log, self.run, [self.partner.name], absence)
             if absence:

@@ -195,6 +195,10 @@ def write_secret(path: pathlib.Path, content: bytes) -> None:
         file.flush()
         os.fsync(file.fileno())
     part.replace(path)
+    if sys.platform != "win32":  # otherwise a loss of power could bring back the old file
+        directory = os.open(path.parent, os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
 
 
 def lock(path: pathlib.Path) -> IO[bytes]:

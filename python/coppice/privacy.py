@@ -21,6 +21,7 @@ UNSIGNED = {"DELTA": "<u4", "IMPORTANCE": "<u8"}
 SIGNED = {"DELTA": "<i4", "IMPORTANCE": "<i8"}
 LIMIT = {"DELTA": 1 << 30, "IMPORTANCE": 1 << 62}
 UPLOAD_UNIT = 2.0**-32
+EXACT_SHARES = 64  # with noise, an agent's numbers stay below 2^24, so a float holds them without rounding
 X25519_BYTES = 32  # of an encapsulation
 
 
@@ -28,8 +29,29 @@ def unit(run: Record, kind: str) -> float:
     """What the number 1 means in a blinded shard."""
     if kind == "IMPORTANCE":
         return UPLOAD_UNIT
-    largest = run["privacy"]["range"] * len(run["trustedKeys"])
-    return float(2.0 ** math.ceil(math.log2(largest / LIMIT[kind])))
+    privacy, agents = run["privacy"], len(run["trustedKeys"])
+    largest = privacy["range"] * agents
+    if privacy.get("epsilon") is not None:
+        draws = float(run["rounds"]) * len(privacy["keepers"])
+        room = 40 * run["training"]["learningRate"] * math.sqrt(draws) / privacy["epsilon"]
+        largest = privacy["range"] * max(agents, EXACT_SHARES) + room
+    fraction, exponent = math.frexp(largest / LIMIT[kind])  # a logarithm could round to the wrong power
+    return math.ldexp(1, exponent - (fraction == 0.5))
+
+
+def reach(run: Record, number: int) -> float:
+    """The longest vector that a record may add to the sum of a round with noise, in units."""
+    return float(run["training"]["learningRate"] * run["training"]["learningRateDecay"]**number) / unit(run, "DELTA")
+
+
+def noise(secret: bytes, shard: int, count: int, deviation: float) -> Numbers:
+    """Normal numbers by the method of Box and Muller. The same secret gives the same ones, also after a crash."""
+    key = hkdf_expand(secret, digest("Pad", text("DELTA"), integer(shard)))
+    stream = Cipher(algorithms.AES(key), modes.CTR(bytes(16))).encryptor().update(bytes(16 * count))
+    uniform = ((np.frombuffer(stream, "<u8") >> np.uint64(11)) + 1.0) * 2.0**-53
+    normal = np.sqrt(-2 * np.log(uniform[::2])) * np.cos(2 * np.pi * uniform[1::2])
+    numbers: Numbers = np.rint(deviation * normal).astype("<i4").view("<u4")
+    return numbers
 
 
 def hkdf_extract(secret: bytes) -> bytes:

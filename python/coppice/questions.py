@@ -11,9 +11,16 @@ import sys
 import threading
 from collections.abc import Callable
 
+from coppice.noise import Budget
 from coppice.partner import write_secret
 from coppice.refused import Refused
 from coppice.sets import Keys, Sets
+
+LIMIT_QUESTION = """
+A run protects single records with noise. Such runs need no further question, even with
+fewer partners or other weights. Comparing them can still show what your data add on
+average. Add the word 'always' to stay away from runs without noise.
+How much may all runs with noise together reveal about one record? 1: very little, 8: usual, none: no limit  [8] """
 
 
 class Questions:
@@ -25,6 +32,7 @@ class Questions:
         self.directory = sets.directory
         self.needed: list[Keys] = []
         self.asked: list[Keys] = []  # since the start
+        self.needs_limit = self.has_asked_limit = False
         self.asking = threading.Thread()
 
     def ask_first(self, await_partners: Callable[[], Keys]) -> None:
@@ -72,13 +80,31 @@ could make a sum show single samples.
             told += "".join(f"  {name}  {key_words(name, key)}\n" for name, key in former)
         return told
 
-    def need(self, needed: list[Keys]) -> None:
+    def need(self, needed: list[Keys], needs_limit: bool = False) -> None:
         """Asks about the next of these sets, and returns at once. A question about another set is withdrawn."""
-        self.needed = needed
+        self.needed, self.needs_limit = needed, needs_limit
         due = [partners for partners in needed if partners not in self.asked and self.sets.answer(partners) != "yes"]
         if due and not self.asking.is_alive():
             self.asking = threading.Thread(target=self._ask, args=[due[0]], name="coppice-question", daemon=True)
             self.asking.start()
+        elif needs_limit and not self.has_asked_limit and not self.asking.is_alive():
+            self.asking = threading.Thread(target=self._ask_limit, name="coppice-question", daemon=True)
+            self.asking.start()
+
+    def _ask_limit(self) -> None:
+        """After an answer that is no limit, the next call of need asks again."""
+        discard_typed()
+        budget = Budget(self.directory)
+        try:
+            if not budget.limit():  # the last answer may have come since the look at the runs
+                budget.remember(read_line(LIMIT_QUESTION, lambda: self.needs_limit).strip().lower())
+        except Refused as e:
+            print(e, flush=True)
+        except TimeoutError:
+            print("\nThis question needs no answer here any more.", flush=True)
+        except (EOFError, RuntimeError):
+            self.has_asked_limit = True
+            print("\nThe question is kept: run 'coppice join' in a terminal, or give max_epsilon=.", flush=True)
 
     def _ask(self, partners: Keys) -> None:
         before, names = self.sets.answer(partners), ", ".join(sorted(partners))
@@ -104,7 +130,7 @@ could make a sum show single samples.
 
     def close(self) -> None:
         """Leaves the terminal to the script."""
-        self.needed = []
+        self.needed, self.needs_limit = [], False
         if self.asking.is_alive():
             self.asking.join()
 

@@ -1,5 +1,6 @@
 """Which runs a partner takes part in. The operator defines runs, so every partner applies these rules."""
 
+import re
 from collections.abc import Iterator
 
 from coppice.partner import Partner, public_bytes
@@ -28,7 +29,8 @@ def run_faults(run: Run, partner: Partner, open_runs: bool) -> Iterator[Fault]:
             yield f"it knows {partner.name} by another key; ask the operator for a new run", "KEYS"
         if partner.name not in run.definition["privacy"]["keepers"]:
             yield f"{partner.name} is not one of its keepers", "PRIVACY"
-        yield from ((fault, "CONSENT") for fault in sum_faults(run.definition, run.last_round))
+        faults = noise_faults(run.definition) if run.has_noise else sum_faults(run.definition, run.last_round)
+        yield from ((fault, "CONSENT") for fault in faults)
     elif not open_runs:
         yield "it is open, so everybody could read your updates; allow that with open_runs=True", "PRIVACY"
     yield from ((fault, "NETWORK") for fault in unsupported(run.definition))
@@ -47,7 +49,10 @@ def trainer_faults(run: Run, trainer: Trainer) -> Iterator[Fault]:
         yield "updates count by the number of samples in it; define it without training.weights", "NETWORK"
     if fault := trainer.rehearse():
         yield fault, "NETWORK"
-    if run.is_private:
+    if run.has_noise:  # it does not hide a refusal, so none may depend on the values of records
+        if fault := trainer.record_fault():
+            yield fault, "NETWORK"
+    elif run.is_private:
         if fault := too_few(trainer.private_samples()):
             yield fault, "SAMPLES"
         yield from ((fault, "DATA") for fault in trainer.private_faults())
@@ -72,6 +77,25 @@ def unsupported(run: Record) -> Iterator[str]:
         yield "agents upload only a part of the importance; define it without encoding.importance-share"
     if not run["privacy"] and not encodings <= {"FLOAT32", "BFLOAT16"}:
         yield "this package knows only the encodings float32 and bfloat16"
+
+
+def noise_faults(definition: Record) -> Iterator[str]:
+    """Settings that the noise does not cover. Coppice never defines them."""
+    training, privacy, decisions = definition["training"], definition["privacy"], definition["pruning"]["decisions"]
+    rate = training["learningRate"]
+    allowed = {
+        "run": re.fullmatch(r"[a-z0-9-]+", definition["runId"]),
+        "privacy.epsilon": 0.1 <= privacy["epsilon"] <= 10,
+        "rounds": definition["rounds"] >= 1,
+        "training.local-steps": training["localSteps"] == 1,
+        "training.batch": training["batchSize"] == 1,
+        "training.learning-rate": 0.001 <= rate <= 10 and 0 < training["learningRateDecay"] <= 1,
+        "privacy.range": rate > 0 and 1 <= privacy["range"] / rate <= 100_000,
+        "pruning.policy": not decisions or decisions["upload"] == "NOTHING",
+        "training.weights": training["weights"] == "EQUAL",
+        "evaluation.mode": definition["evaluation"]["mode"] == "CENTRAL",
+    }
+    yield from (f"its setting {key} does not fit privacy.epsilon" for key, holds in allowed.items() if not holds)
 
 
 def sum_faults(definition: Record, last_round: int) -> Iterator[str]:

@@ -34,6 +34,11 @@ class Run:
         return bool(self.definition["privacy"])
 
     @property
+    def has_noise(self) -> bool:
+        """Whether it protects single records with differential privacy."""
+        return self.is_private and self.definition["privacy"].get("epsilon") is not None
+
+    @property
     def partners(self) -> dict[str, bytes]:
         """The keys of a private run's partners."""
         partners = self.definition["privacy"]["partners"] if self.is_private else []

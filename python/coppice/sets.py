@@ -20,9 +20,9 @@ class Sets:
         answers = [answer for answer, keys in self._lines() if keys == partners and answer != "known"]
         return answers[-1] if answers else None
 
-    def absence(self, partners: Keys) -> str | None:
-        """The reason for the operator, unless the owner has agreed."""
-        answer = self.answer(partners)
+    def absence(self, partners: Keys, has_noise: bool = False) -> str | None:
+        """The reason for the operator, unless the owner has agreed. With noise, it is enough to know everybody."""
+        answer = self.answer(partners) or ("yes" if has_noise and self.knows(partners) else None)
         return None if answer == "yes" else "DECLINED" if answer else "UNANSWERED"
 
     def knows(self, partners: Keys) -> bool:

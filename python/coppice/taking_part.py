@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from coppice.agent import Agent, Tasks
 from coppice.keeper import Keeper, forget
+from coppice.noise import Budget, promise
 from coppice.partner import Partner, listed_partners
 from coppice.questions import Questions
 from coppice.records import Arrays, Floats
@@ -50,6 +51,7 @@ class TakingPart:
         self.wanted = wanted
         self.open_runs = open_runs
         self.sets = Sets(partner.directory)
+        self.budget = Budget(partner.directory)
         self.questions = Questions(partner.name, self.sets)
         self.runs = Runs(log)
         self.listed: Keys = {}
@@ -121,14 +123,16 @@ class TakingPart:
         self._read()
         self.waiting = [still for waiting in self.waiting if (still := self._start_if_agreed(waiting))]
         forget(self.partner, self.runs.finished)
-        needed = [waiting.run.partners for waiting in self.waiting if self._has_keepers(waiting.run)]
+        needed = [
+            run.partners for run, _, _ in self.waiting
+            if self._has_keepers(run) and self.sets.absence(run.partners, run.has_noise)]
         for agent in self.agents:
             self._note_failure(agent)
             if agent.keeper and (question := agent.keeper.question):
                 needed.append(question)
         if not self.invited and len(self.listed) >= LEAST_PARTNERS and not self.sets.knows(self.listed):
             needed.append(self.listed)
-        self.questions.need(needed)
+        self.questions.need(needed, any(self._needs_limit(waiting) for waiting in self.waiting))
 
     # ---- The start of a run
 
@@ -159,12 +163,21 @@ class TakingPart:
         if is_finished and run.id != self.wanted:
             return None
         needs_keeper = run.is_private and not is_finished
-        if needs_keeper and (absence := self.sets.absence(run.partners)):
+        absence = self.sets.absence(run.partners, run.has_noise)
+        needed = "yes to its partners" if absence else "limit for epsilon"
+        absence = absence or ("UNANSWERED" if self._needs_limit(waiting) else None)
+        if needs_keeper and absence:
             if absence != reported:
                 self.partner.report(self.log, run, [self.partner.agent if trainer else self.partner.name], absence)
                 again = " You have said no; each start asks once more." if absence == "DECLINED" else ""
-                print(f"Run {run.id} waits for your yes to its partners.{again}", flush=True)
+                print(f"Run {run.id} waits for your {needed}.{again}", flush=True)
             return Waiting(run, trainer, absence)
+        try:
+            if trainer and not is_finished:
+                self.budget.reserve(run, self.runs.finished)
+        except Refused as e:
+            self._stay_away(run, [self.partner.agent], e)
+            return Waiting(run, None) if can_spare_an_agent(run) else None
         try:
             keeper = Keeper(self.log, run, self.partner) if needs_keeper else None
         except Refused as e:
@@ -172,9 +185,14 @@ class TakingPart:
             return None
         if not run.is_private:
             print(f"Run {run.id} is open: everybody can read your updates.", flush=True)
+        elif run.has_noise and trainer:
+            print(promise(run), flush=True)
         self.agents.append(Agent(self.log, run, self.partner, keeper, trainer, self.tasks))
         self.agents[-1].start(self._ended)
         return None
+
+    def _needs_limit(self, waiting: Waiting) -> bool:
+        return bool(waiting.run.has_noise and waiting.trainer and not self.budget.limit())
 
     def _stay_away(self, run: Run, who: list[str], why: Refused) -> None:
         self.partner.report(self.log, run, who, why.reason)

@@ -24,13 +24,14 @@ class Work:
     seed: list[int] | None  # of the batches; without it, nobody may be able to guess them
     needs_gradients: bool  # also those of pruned weights
     class_weights: list[float] | None = None  # how much a sample of each class counts
+    reach: float | None = None  # with noise: the longest vector that a record may add, in whole numbers
 
 
 @dataclass(frozen=True)
 class Trained:
     """What a trainer has found."""
 
-    delta: Floats  # the change of all parameters
+    delta: Floats  # the change of all parameters; with noise, in whole numbers
     gradients: Floats  # summed over the steps, also those of pruned parameters
     loss: float | None
 
@@ -87,6 +88,9 @@ class Trainer(Protocol):
 
     def private_faults(self) -> Iterable[str]:
         """Why the sum of updates could show single samples of this data."""
+
+    def record_fault(self) -> str | None:
+        """Why it cannot limit what each record adds, as runs with noise need it."""
 
     def arrange(self, tensors: list[Record]) -> str | None:
         """Takes the order of a run's definition. Returns what does not fit."""

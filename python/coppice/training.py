@@ -26,6 +26,7 @@ Places = npt.NDArray[np.int64]
 # The same limits as those of Coppice's own agents.
 MOST_COMMON = 0.6  # share of the inputs' squares that all samples have in common
 LARGEST_VALUE = 5  # root of the inputs' mean square
+MARGIN = 1 - 1e-6  # more than all rounding errors of a record's length
 
 
 class Network:
@@ -253,6 +254,13 @@ class TorchTrainer:
                 yield ("your data do not have mean 0 and deviation 1. As the network begins with a linear layer, sums"
                        " could show single samples. Scale the data")
 
+    def record_fault(self) -> str | None:
+        for name, value in self.network.tensors.items():
+            if not value.requires_grad:
+                return (f"it has privacy.epsilon, whose noise would spoil the buffer {name}; use group normalisation"
+                        " instead of batch normalisation, and persistent=False for constants")
+        return None
+
     def arrange(self, tensors: list[Record]) -> str | None:
         return self.network.arrange(tensors)
 
@@ -270,7 +278,29 @@ class TorchTrainer:
             drawn = [int(epochs[i // self.samples][i % self.samples]) for i in range(first, first + count)]
         return [drawn[start:start + work.batch] for start in range(0, count, work.batch)]
 
+    def train_records(self, work: Work, reach: float) -> Trained:
+        """Sums the steps of all samples, each cut to length 1. With lots, one new sample could let 49 others in."""
+        numbers, losses = np.zeros(len(self.network), np.int64), []
+        active = self.network.split(torch.from_numpy(work.mask))
+        for sample in range(self.samples):
+            self.load(work.parameters)  # a network may change itself while it computes
+            try:
+                gradients, loss = self.run_steps(
+                    self.network, [self.batch([sample], self.data)], 0, active, work.class_weights)
+            except IndexError:  # a class that the run does not know
+                continue
+            gradient = np.where(work.mask, joined(gradients), 0).astype(np.float64)
+            length = float(np.linalg.norm(gradient))
+            if np.isfinite(length):
+                numbers -= (gradient * (MARGIN * reach / max(1, length))).astype(np.int64)  # towards 0
+                losses.append(float(loss))
+        if left_out := self.samples - len(losses):
+            print(f"{left_out} of {self.samples} samples are left out: they have no finite gradient.", flush=True)
+        return Trained(numbers.astype(np.float32), np.zeros(0, np.float32), float(np.mean(losses)) if losses else None)
+
     def train(self, work: Work) -> Trained:
+        if work.reach is not None:
+            return self.train_records(work, work.reach)
         if work.seed is not None or not self.lots:
             return self.train_on(self.data, work)
         for remedy in (self.lots.read, self.lots.give_up):  # samples that change twice in a row are random

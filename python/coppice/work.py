@@ -7,8 +7,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from coppice.model import Snapshot
+from coppice.noise import Budget
 from coppice.partner import Partner
-from coppice.privacy import Blinder
+from coppice.privacy import Blinder, reach, unit
 from coppice.records import Floats, Record, encode_values
 from coppice.refused import Refused
 from coppice.relay import Log
@@ -65,7 +66,7 @@ class LocalWork:
             number, training["localSteps"], training["batchSize"],
             training["learningRate"] * training["learningRateDecay"] ** number,
             asked.start.active(), asked.start.mask, None if self.run.is_private else seed, self._needs_gradients(),
-            class_weights(self.run.definition)))
+            class_weights(self.run.definition), reach(self.run.definition, number) if self.run.has_noise else None))
         seconds = time.monotonic() - begin
         if not np.isfinite(trained.delta).all():
             raise Refused(
@@ -84,6 +85,9 @@ class LocalWork:
         if self.run.is_private:
             blinder = Blinder(self.run.definition, self.run.digest, number, self.partner.agent, asked.keepers)
             statement["blinding"] = {"start": asked.start.digest(), "encapsulations": blinder.encapsulations}
+            if self.run.has_noise:
+                Budget(self.partner.directory).spend(self.run, asked.keepers, number)
+                vectors["DELTA"] = self._within_range(number, vectors["DELTA"])
             self._warn_of_clipping(number, vectors["DELTA"])
         else:  # in a private run, these would tell something about the data
             statement |= {"trainLoss": trained.loss or 0.0, "trainSeconds": seconds}
@@ -111,13 +115,20 @@ class LocalWork:
         decisions = self.run.definition["pruning"]["decisions"]
         return bool(decisions) and decisions["upload"] != "NOTHING"
 
+    def _within_range(self, number: int, numbers: Floats) -> Floats:
+        """The values of whole numbers. Within the range, a float holds them exactly."""
+        one = unit(self.run.definition, "DELTA")
+        self._warn_of_clipping(number, numbers * np.float32(one))
+        most = np.float32(self.run.definition["privacy"]["range"] // one)
+        return np.clip(numbers, -most, most) * np.float32(one)
+
     def _warn_of_clipping(self, number: int, delta: Floats) -> None:
-        reach = self.run.definition["privacy"]["range"]
-        clipped = int((np.abs(delta) > reach).sum())
+        most = self.run.definition["privacy"]["range"]
+        clipped = int((np.abs(delta) > most).sum())
         if clipped:
             print(
                 f"Round {number + 1}: {clipped} of {len(delta)} changes were larger than privacy.range, which is"
-                f" {reach:g}, and were clipped.", flush=True)
+                f" {most:g}, and were clipped.", flush=True)
 
     def _upload(self, gradients: Floats, needed: bool) -> Floats:
         """What the next mask decision needs, if the round asks for it."""

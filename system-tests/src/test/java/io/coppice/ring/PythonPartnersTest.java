@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.coppice.console.CommandRun;
 import io.coppice.console.join.PartnerHome;
+import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
@@ -13,6 +14,7 @@ import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.RunModel;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.view.Verdict;
 import io.coppice.schemas.AbsenceReason;
@@ -40,6 +42,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -128,6 +131,29 @@ class PythonPartnersTest {
     Verdict verdict = new Verdict(run, figures.getLast());
     assertThat(verdict.score()).isGreaterThan(0.8);
     assertThat(verdict.recall().orElseThrow()).matches("\\d+ % of 0, \\d+ % of 1");
+  }
+
+  @Test
+  void noiseProtectsTheRecordsOfScripts() throws Exception {
+    assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
+    for (int part = 1; part <= 3; part++) {
+      Path home = Files.createDirectories(directory.resolve("clinic-" + part + "/clinic-" + part));
+      Files.createSymbolicLink(home.resolveSibling("data"), ROOT.resolve("data"));
+      Files.writeString(home.resolve("max-epsilon"), "8\n");
+      clinic(part, Map.of());
+    }
+    RunDefinition run = define("noisy", "operator/tumours.npz", "rounds=3", "privacy.epsilon=8");
+
+    RunLog log = finish(run);
+
+    // Three keepers' noise in a mean of three updates. Most values have little else.
+    double expected = 0.1 / Math.sqrt(RecordPrivacy.costOfRound(run) * 3);
+    float[] means = new float[run.layout().size()];
+    Encoding.FLOAT32.decode(log.aggregates().getLast().getValues(), means, 0, means.length);
+    assertThat(IntStream.range(0, means.length).filter(i -> Math.abs(means[i]) < expected).count())
+        .isBetween(means.length * 30L / 100, means.length * 75L / 100);
+    assertThat(output("clinic-1")).contains("at most 80 of 100 cases");
+    assertThat(directory.resolve("clinic-1/clinic-1/budget.txt")).content().contains("noisy ");
   }
 
   private void kill(Process script) throws InterruptedException {
