@@ -159,6 +159,17 @@
         <artifactId>commons-lang3</artifactId>
         <version>3.20.0</version> <!-- ND4J's has CVE-2025-48924 -->
       </dependency>
+      <!-- The reader of Excel files needs newer ones of these than ND4J brings. -->
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>1.26.0</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-io</groupId>
+        <artifactId>commons-io</artifactId>
+        <version>2.15.1</version>
+      </dependency>
 
       <!-- Kafka comes before the Micronaut platform, which has an older version. -->
       <dependency>
@@ -507,7 +518,7 @@
   </build>
 
   <profiles>
-    <!-- Takes native libraries only for the machine that builds. With oneDNN, ND4J trains 1.2 to 3.5 times as fast. -->
+    <!-- Takes native libraries only for the machine that builds. With oneDNN, ND4J is faster. -->
     <profile>
       <id>linux-x86_64</id>
       <activation>

@@ -21,6 +21,18 @@
       <groupId>io.coppice</groupId>
       <artifactId>coppice-service-common</artifactId>
     </dependency>
+    <!-- Computes dense linear layers when models are evaluated. 'coppice predict' gets it from here, too. -->
+    <dependency>
+      <groupId>org.nd4j</groupId>
+      <artifactId>nd4j-native</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.nd4j</groupId>
+      <artifactId>nd4j-native</artifactId>
+      <classifier>${nd4j.platform}</classifier>
+      <scope>runtime</scope>
+    </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-embedded</artifactId>

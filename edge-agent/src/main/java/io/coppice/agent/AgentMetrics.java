@@ -101,7 +101,7 @@ public final class AgentMetrics {
         choice ->
             meters.set(
                 "coppice.agent.layer.sparse",
-                "1 if it computes the layer by its active weights, 0 if by ND4J",
+                "1 if it computes the layer by its active weights, 0 if by all",
                 choice.sparse() ? 1 : 0,
                 "layer",
                 choice.layer()));

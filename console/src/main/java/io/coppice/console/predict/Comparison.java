@@ -3,7 +3,7 @@ package io.coppice.console.predict;
 /**
  * A model, computed dense and pruned on the same images, with one batch size.
  *
- * @param dense every layer with ND4J and zeros for pruned weights
+ * @param dense every layer with all weights, and zeros for pruned ones
  * @param pruned only active weights, in layers where that is faster
  * @param largestLogitDifference the largest difference between both, over all images and classes
  */

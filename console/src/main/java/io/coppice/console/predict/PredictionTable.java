@@ -63,9 +63,9 @@ final class PredictionTable {
 
   private void printSubject() {
     out.println(LoggedModel.sentence(subject.model()));
-    out.printf("Dense: every layer with ND4J, zeros for pruned weights.%n");
+    out.printf("Dense: every layer with all weights, zeros for pruned ones.%n");
     out.printf(
-        "Pruned: only active weights (%s): %s; with ND4J: %s.%n",
+        "Pruned: only active weights (%s): %s; dense: %s.%n",
         subject.kernels(), layers(true), layers(false));
     out.printf("On %s.%n", subject.data());
     subject.data().notes().forEach(out::println);

@@ -127,7 +127,7 @@ class SideBySideTest {
     assertThat(comparison.imagesPerSecond(comparison.pruned())).isEqualTo(2000);
     assertThat(table(comparison))
         .contains("Run digits, after round 6: mlp, mask 2, density 0.5")
-        .contains("Pruned: only active weights (kernels): second; with ND4J: first.")
+        .contains("Pruned: only active weights (kernels): second; dense: first.")
         .contains("Dense and pruned predict the same class for all 11 samples")
         .containsPattern("4 +dense +\\d\\.\\d{4} +3.000 +5.000 +5.000 +1,000 ")
         .containsPattern("4 +pruned +\\d\\.\\d{4} +1.500 +2.500 +2.500 +2,000 +2.00 ");

@@ -11,6 +11,7 @@ import io.coppice.learning.nn.Shape;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Turns specified layers into layers that compute, and converts the maps between them where needed.
@@ -19,14 +20,18 @@ final class ChainBuilder {
 
   private static final LayerSpec.MaxPool TWO_BY_TWO = new LayerSpec.MaxPool(2);
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final KernelPolicy policy;
   private final ParameterLayout layout;
   private final int samples;
   private final boolean training;
 
   ChainBuilder(
-      Kernels kernels, KernelPolicy policy, ParameterLayout layout, int samples, boolean training) {
+      Supplier<Kernels> kernels,
+      KernelPolicy policy,
+      ParameterLayout layout,
+      int samples,
+      boolean training) {
     this.kernels = kernels;
     this.policy = policy;
     this.layout = layout;

@@ -6,6 +6,8 @@ import io.coppice.learning.kernels.Sweep;
 import io.coppice.learning.kernels.Taps;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * Computes with a convolution's weight. With few active weights they are all that is used: by
@@ -18,12 +20,12 @@ final class Convolution implements WeightComputation {
   /** From this density on, gradients from patches cost no more than those by active weights. */
   private static final double PATCHES_FROM = 0.2;
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final Layer layer;
   private final Window window;
 
-  /** Computes the forward pass with all weights. Null if it takes only the active ones. */
-  private final NativeConvolution dense;
+  /** The input offsets of an output's weights, pruned or not. Null if only active ones are used. */
+  private final int[] denseOffsets;
 
   /** Null without a stride, where the input is used as it is. */
   private final Phases phases;
@@ -59,13 +61,12 @@ final class Convolution implements WeightComputation {
   private boolean fromPatches;
 
   /**
-   * @param dense computes the forward pass; null to use the active weights only
+   * @param sparse whether the forward pass uses the active weights only
    */
-  Convolution(Kernels kernels, Layer layer, Window window, NativeConvolution dense) {
+  Convolution(Supplier<Kernels> kernels, Layer layer, Window window, boolean sparse) {
     this.kernels = kernels;
     this.layer = layer;
     this.window = window;
-    this.dense = dense;
     FeatureMaps in = layer.in();
     FeatureMaps out = layer.out();
     boolean strided = window.strided();
@@ -81,6 +82,8 @@ final class Convolution implements WeightComputation {
             strided ? phases.rowPitch() : in.rowPitch(),
             out.rowPitch(),
             out.planePitch());
+    IntStream weights = IntStream.range(0, window.weightsAnOutput());
+    this.denseOffsets = sparse ? null : weights.map(this::inputOffset).toArray();
   }
 
   private AllWeightGradients newAllGradients() {
@@ -97,7 +100,7 @@ final class Convolution implements WeightComputation {
 
   @Override
   public boolean isSparse() {
-    return dense == null;
+    return denseOffsets == null;
   }
 
   @Override
@@ -235,13 +238,15 @@ final class Convolution implements WeightComputation {
     if (phases != null) {
       phases.split(layer.in());
     }
-    if (dense != null) {
-      dense.compute(allWeights(), bias);
-      return;
+    Kernels now = kernels.get();
+    float[] out = layer.out().values();
+    int origin = layer.out().row(0, 0);
+    if (isSparse()) {
+      now.correlate(taps, bias, inputValues(), inputOrigin(), out, origin, forward);
+    } else {
+      now.correlateAll(
+          allWeights(), denseOffsets, bias, inputValues(), inputOrigin(), out, origin, forward);
     }
-    FeatureMaps out = layer.out();
-    kernels.correlate(
-        taps, bias, inputValues(), inputOrigin(), out.values(), out.row(0, 0), forward);
   }
 
   @Override
@@ -277,7 +282,8 @@ final class Convolution implements WeightComputation {
     Sweep sweep =
         new Sweep(
             forward.rows(), forward.runLength(), forward.inPitch(), by.rowPitch(), by.planePitch());
-    kernels.correlateGradient(
+    Kernels now = kernels.get();
+    now.correlateGradient(
         of, inputValues(), inputOrigin(), by.values(), by.row(0, 0), sweep, target);
   }
 
@@ -289,11 +295,12 @@ final class Convolution implements WeightComputation {
       moved[k] = values[transposedIndices[k]];
     }
     FeatureMaps to = layer.inGradient();
+    Kernels now = kernels.get();
     if (phaseGradients == null) {
-      kernels.correlate(
+      now.correlate(
           transposed, null, by.values(), by.row(0, 0), to.values(), to.row(0, 0), backward);
     } else {
-      kernels.correlate(
+      now.correlate(
           transposed, null, by.values(), by.row(0, 0), phaseGradients.values(), 0, backward);
       phaseGradients.join(to);
     }
@@ -312,13 +319,6 @@ final class Convolution implements WeightComputation {
     squares.addTo(target, offset, indices);
     if (all != null) {
       all.addTo(target, offset, window.weights());
-    }
-  }
-
-  @Override
-  public void close() {
-    if (dense != null) {
-      dense.close();
     }
   }
 }

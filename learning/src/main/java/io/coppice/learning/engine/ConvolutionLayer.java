@@ -2,10 +2,11 @@ package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.model.ParameterTensor;
+import java.util.function.Supplier;
 
 /**
  * A convolution. Depthwise ones are always sparse: as dense ones they would mostly multiply by
- * zero. So are dilated ones and those with unequal padding, which ND4J cannot compute.
+ * zero.
  */
 final class ConvolutionLayer extends WeightedLayer {
 
@@ -13,7 +14,7 @@ final class ConvolutionLayer extends WeightedLayer {
   private final KernelPolicy policy;
 
   ConvolutionLayer(
-      Kernels kernels,
+      Supplier<Kernels> kernels,
       FeatureMaps in,
       FeatureMaps out,
       ParameterTensor weight,
@@ -32,11 +33,10 @@ final class ConvolutionLayer extends WeightedLayer {
 
   @Override
   WeightComputation choose(WeightComputation used, double density) {
-    boolean sparse = !window.isNative() || policy.isSparse(density);
+    boolean sparse = window.depthwise() || policy.isSparse(density);
     if (used != null && used.isSparse() == sparse) {
       return used;
     }
-    NativeConvolution dense = sparse ? null : new NativeConvolution(this, window);
-    return new Convolution(kernels(), this, window, dense);
+    return new Convolution(kernels(), this, window, sparse);
   }
 }

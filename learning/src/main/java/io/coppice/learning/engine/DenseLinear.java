@@ -1,79 +1,79 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.GradientTarget;
+import io.coppice.learning.kernels.Kernels;
+import io.coppice.learning.kernels.Rows;
+import java.util.Arrays;
 import java.util.BitSet;
-import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
- * A linear layer by ND4J's matrix products.
+ * A linear layer with all its weights; pruned ones are zero.
  *
  * <p>A step of SGD is one product, added to the weights. The gradient itself, which is as large as
  * the weights, is never written.
  */
 final class DenseLinear implements WeightComputation {
 
-  /** Values handled at a time: a few blocks of floats fit into the smallest first-level caches. */
-  private static final int BLOCK = 2048;
+  /** Rows that the backward pass takes at a time, so that it reads them from memory only once. */
+  private static final int BLOCK = 32;
 
-  private final NativeArray values;
-  private final float[] valueBlock = new float[BLOCK];
+  /** Servers have ND4J, for networks that only infer. What partners install has not. */
+  private static final boolean HAS_ND4J =
+      DenseLinear.class.getResource("/org/nd4j/linalg/factory/Nd4j.class") != null;
+
+  private final Supplier<Kernels> kernels;
+  private final Layer layer;
+  private final int rows;
+  private final int columns;
+  private final int batch;
+
+  /** A row of weights, with slack. */
+  private final int pitch;
+
+  private final float[] weights;
 
   /** 1 for an active weight, 0 for a pruned one. Null if all are active. */
   private float[] factors;
 
-  private final Layer layer;
-  private final LinearGradients allGradients;
-
   /** The squared gradients of all weights, summed over steps. Null if there were none. */
   private float[] squares;
 
-  private final NativeArray x;
-  private final NativeArray y;
-  private final NativeOp product;
+  /** Multiples of the batch, and of the pitch. */
+  private final int[] columnStarts;
 
-  /** All of these are null in a network that only infers. */
-  private final NativeArray yGradient;
+  private final int[] rowStarts;
 
-  private final NativeArray scaledGradient;
-  private final NativeArray xGradient;
-  private final NativeOp inputGradient;
-  private final NativeOp weightStep;
-  private final float[] scaled;
+  /** The outputs as {@code [row][sample]}, with slack. The backward pass has gradients here. */
+  private final float[] y;
 
-  DenseLinear(Layer layer, LinearGradients allGradients) {
+  /** Inputs and their gradients as {@code [sample][column]}, with slack. */
+  private final float[] x;
+
+  private final float[] xGradient;
+
+  /** Null in a network that only infers. */
+  private final LinearGradients allGradients;
+
+  /** Null unless ND4J computes the forward pass. */
+  private final NativeProduct product;
+
+  DenseLinear(Supplier<Kernels> kernels, Layer layer, LinearGradients allGradients) {
+    this.kernels = kernels;
     this.layer = layer;
     this.allGradients = allGradients;
-    boolean training = allGradients != null;
-    int rows = layer.out().shape().channels();
-    int columns = layer.in().shape().channels();
-    int batch = layer.in().batch();
-    this.values = NativeArray.zeros(rows, columns);
-    this.x = NativeArray.zeros(columns, batch);
-    this.y = NativeArray.zeros(rows, batch);
-    this.product = product(values, x, y, 0, 0);
-    this.yGradient = training ? NativeArray.zeros(rows, batch) : null;
-    this.scaledGradient = training ? NativeArray.zeros(rows, batch) : null;
-    this.scaled = training ? new float[rows * batch] : null;
-    this.weightStep = training ? product(scaledGradient, x, values, 0, 1, 1, 1) : null;
-    boolean needsInputGradient = layer.inGradient() != null;
-    this.xGradient = needsInputGradient ? NativeArray.zeros(columns, batch) : null;
-    this.inputGradient = needsInputGradient ? product(values, yGradient, xGradient, 1, 0) : null;
-  }
-
-  /**
-   * The product of two matrices.
-   *
-   * @param transposeA 1 to transpose {@code a}, otherwise 0
-   * @param scalars factors of the product and of what {@code out} holds already. None: 1 and 0
-   */
-  private static NativeOp product(
-      NativeArray a,
-      NativeArray b,
-      NativeArray out,
-      int transposeA,
-      int transposeB,
-      double... scalars) {
-    return new NativeOp("matmul", List.of(a, b), List.of(out), scalars, transposeA, transposeB);
+    this.rows = layer.out().shape().channels();
+    this.columns = layer.in().shape().channels();
+    this.batch = layer.in().batch();
+    this.pitch = Kernels.withSlack(columns);
+    this.weights = new float[Math.multiplyExact(rows, pitch)];
+    this.columnStarts = IntStream.range(0, columns).map(column -> column * batch).toArray();
+    this.rowStarts = IntStream.range(0, Math.max(BLOCK, batch)).map(row -> row * pitch).toArray();
+    this.y = new float[rows * Kernels.withSlack(batch)];
+    this.x = allGradients == null ? null : new float[batch * pitch];
+    this.xGradient = layer.inGradient() == null ? null : new float[batch * pitch];
+    this.product = allGradients == null && HAS_ND4J ? new NativeProduct(rows, pitch, batch) : null;
   }
 
   @Override
@@ -83,43 +83,33 @@ final class DenseLinear implements WeightComputation {
 
   @Override
   public void prune(BitSet active) {
-    int size = values.size();
-    if (active == null || active.cardinality() == size) {
-      factors = null;
-      return;
+    factors = null;
+    if (active != null && active.cardinality() < rows * columns) {
+      factors = new float[weights.length];
+      active.stream().forEach(i -> factors[i / columns * pitch + i % columns] = 1);
     }
-    factors = new float[size];
-    active.stream().forEach(i -> factors[i] = 1);
   }
 
   @Override
   public void load(float[] parameters, int offset) {
-    if (factors == null) {
-      values.write(parameters, offset, 0, values.size());
-      return;
+    for (int row = 0; row < rows; row++) {
+      System.arraycopy(parameters, offset + row * columns, weights, row * pitch, columns);
     }
-    for (int from = 0; from < values.size(); from += BLOCK) {
-      int length = Math.min(BLOCK, values.size() - from);
-      for (int i = 0; i < length; i++) {
-        // Not a product: a pruned parameter may be anything, even NaN.
-        valueBlock[i] = factors[from + i] == 0 ? 0 : parameters[offset + from + i];
-      }
-      values.write(valueBlock, 0, from, length);
+    for (int i = 0; factors != null && i < weights.length; i++) {
+      // Not a product: a pruned parameter may be anything, even NaN.
+      weights[i] = factors[i] == 0 ? 0 : weights[i];
+    }
+    if (product != null) {
+      product.load(weights);
     }
   }
 
   @Override
   public void store(float[] parameters, int offset) {
-    if (factors == null) {
-      values.read(0, parameters, offset, values.size());
-      return;
-    }
-    for (int from = 0; from < values.size(); from += BLOCK) {
-      int length = Math.min(BLOCK, values.size() - from);
-      values.read(from, valueBlock, 0, length);
-      for (int i = 0; i < length; i++) {
-        if (factors[from + i] != 0) {
-          parameters[offset + from + i] = valueBlock[i];
+    for (int row = 0; row < rows; row++) {
+      for (int column = 0; column < columns; column++) {
+        if (factors == null || factors[row * pitch + column] != 0) {
+          parameters[offset + row * columns + column] = weights[row * pitch + column];
         }
       }
     }
@@ -128,71 +118,76 @@ final class DenseLinear implements WeightComputation {
   @Override
   public int delta(float[] model, int offset, float[] active, int at) {
     int next = at;
-    float[] ofBlock = new float[BLOCK + 1];
-    for (int from = 0; from < values.size(); from += BLOCK) {
-      int length = Math.min(BLOCK, values.size() - from);
-      values.read(from, valueBlock, 0, length);
+    for (int row = 0; row < rows; row++) {
       // No branch: which weights are active cannot be predicted.
-      int kept = 0;
-      for (int i = 0; i < length; i++) {
-        ofBlock[kept] = valueBlock[i] - model[offset + from + i];
-        kept += factors == null ? 1 : (int) factors[from + i];
+      for (int column = 0; column < columns && next < active.length; column++) {
+        active[next] = weights[row * pitch + column] - model[offset + row * columns + column];
+        next += factors == null ? 1 : (int) factors[row * pitch + column];
       }
-      System.arraycopy(ofBlock, 0, active, next, kept);
-      next += kept;
     }
     return next;
   }
 
-  /** Sets pruned weights back to zero after a step has moved them. */
-  private void mask() {
-    for (int from = 0; factors != null && from < values.size(); from += BLOCK) {
-      int length = Math.min(BLOCK, values.size() - from);
-      values.read(from, valueBlock, 0, length);
-      for (int i = 0; i < length; i++) {
-        valueBlock[i] *= factors[from + i];
-      }
-      values.write(valueBlock, 0, from, length);
-    }
-  }
-
   @Override
   public void forward(float[] bias) {
-    x.write(layer.in().values(), 0, 0, x.size());
-    product.run();
+    float[] in = layer.in().values();
+    Rows sums = new Rows(y, 0, product == null ? Kernels.withSlack(batch) : batch);
+    if (product == null) {
+      Arrays.fill(y, 0f);
+      Rows all = new Rows(weights, 0, pitch);
+      kernels.get().addProduct(all, rows, columnStarts, columns, in, 0, sums, batch);
+    } else {
+      product.compute(in, columns * batch, y);
+    }
     float[] out = layer.out().values();
-    y.read(0, out, 0, y.size());
-    int batch = layer.out().batch();
-    for (int row = 0; row < bias.length; row++) {
+    for (int row = 0; row < rows; row++) {
       for (int n = 0; n < batch; n++) {
-        out[row * batch + n] += bias[row];
+        out[row * batch + n] = y[row * sums.pitch() + n] + bias[row];
       }
     }
   }
 
   @Override
   public void backward(TrainingStep step) {
-    float[] by = layer.outGradient().values();
     if (step.collect() != Collect.NOTHING) {
       allGradients.record(layer.in(), layer.outGradient());
     }
     if (step.collect() == Collect.ACTIVE_SQUARES) {
       if (squares == null) {
-        squares = new float[values.size()];
+        squares = new float[rows * columns];
       }
       allGradients.addTo(new GradientTarget(squares, true, 1), 0);
     }
-    yGradient.write(by, 0, 0, yGradient.size());
-    if (inputGradient != null) {
-      inputGradient.run();
-      xGradient.read(0, layer.inGradient().values(), 0, xGradient.size());
+    int samples = layer.in().samples();
+    layer.outGradient().exportSamples(y);
+    layer.in().exportSamples(x, pitch);
+    for (int i = 0; i < x.length; i++) {
+      x[i] *= -step.learningRate();
     }
-    for (int i = 0; i < scaled.length; i++) {
-      scaled[i] = -step.learningRate() * by[i];
+    Kernels now = kernels.get();
+    for (int row = 0; row < rows; row += BLOCK) {
+      int count = Math.min(BLOCK, rows - row);
+      Rows block = new Rows(weights, row * pitch, pitch);
+      if (xGradient != null) {
+        Rows bySample = new Rows(y, row, rows);
+        Rows sums = new Rows(xGradient, 0, pitch);
+        now.addProduct(bySample, samples, rowStarts, count, weights, block.origin(), sums, columns);
+      }
+      Rows byRow = new Rows(layer.outGradient().values(), row * batch, batch);
+      now.addProduct(byRow, count, rowStarts, samples, x, 0, block, columns);
+      mask(row * pitch, (row + count) * pitch);
     }
-    scaledGradient.write(scaled, 0, 0, scaled.length);
-    weightStep.run();
-    mask();
+    if (xGradient != null) {
+      layer.inGradient().importSamples(xGradient, pitch);
+      Arrays.fill(xGradient, 0f);
+    }
+  }
+
+  /** Sets pruned weights back to zero after a step has moved them. */
+  private void mask(int from, int to) {
+    for (int i = from; factors != null && i < to; i++) {
+      weights[i] *= factors[i];
+    }
   }
 
   @Override
@@ -213,13 +208,8 @@ final class DenseLinear implements WeightComputation {
 
   @Override
   public void close() {
-    values.close();
-    x.close();
-    y.close();
-    for (NativeArray array : new NativeArray[] {yGradient, scaledGradient, xGradient}) {
-      if (array != null) {
-        array.close();
-      }
+    if (product != null) {
+      product.close();
     }
   }
 }

@@ -141,13 +141,17 @@ final class FeatureMaps {
 
   /** Reads {@code [sample][channel][row][column]}. The empty samples stay empty. */
   void importSamples(float[] source) {
+    importSamples(source, shape.size());
+  }
+
+  /** The same, with a given number of floats from a sample to the next. */
+  void importSamples(float[] source, int pitch) {
     int width = shape.width();
-    int sampleSize = shape.size();
     for (int c = 0; c < shape.channels(); c++) {
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
-        for (int n = 0; n < samples; n++, p += sampleSize) {
+        for (int n = 0; n < samples; n++, p += pitch) {
           for (int x = 0; x < width; x++) {
             values[q + x * batch + n] = source[p + x];
           }
@@ -158,13 +162,17 @@ final class FeatureMaps {
 
   /** Writes {@code [sample][channel][row][column]}, without the empty samples. */
   void exportSamples(float[] target) {
+    exportSamples(target, shape.size());
+  }
+
+  /** The same, with a given number of floats from a sample to the next. */
+  void exportSamples(float[] target, int pitch) {
     int width = shape.width();
-    int sampleSize = shape.size();
     for (int c = 0; c < shape.channels(); c++) {
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
-        for (int n = 0; n < samples; n++, p += sampleSize) {
+        for (int n = 0; n < samples; n++, p += pitch) {
           for (int x = 0; x < width; x++) {
             target[p + x] = values[q + x * batch + n];
           }

@@ -2,6 +2,7 @@ package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
 import java.util.Arrays;
+import java.util.function.Supplier;
 
 /**
  * The input gradient of a convolution. Every output pixel adds its channels' weights, times their
@@ -10,7 +11,7 @@ import java.util.Arrays;
  */
 final class InputGradient {
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final Layer layer;
   private final Window window;
 
@@ -34,7 +35,7 @@ final class InputGradient {
   private final float[] gradients;
   private final int[] counts;
 
-  InputGradient(Kernels kernels, Layer layer, Window window) {
+  InputGradient(Supplier<Kernels> kernels, Layer layer, Window window) {
     this.kernels = kernels;
     this.layer = layer;
     this.window = window;
@@ -104,6 +105,7 @@ final class InputGradient {
   }
 
   private void add(int y) {
+    Kernels now = kernels.get();
     int samples = layer.in().samples();
     int patchPitch = window.columns().stride() * window.inputs();
     for (int pixel = 0; pixel < counts.length; pixel++) {
@@ -113,7 +115,7 @@ final class InputGradient {
               + y * window.rows().stride() * rowPitch
               + pixel / samples * patchPitch;
       for (int row = 0; row < window.rows().size() && counts[pixel] > 0; row++) {
-        kernels.addRuns(
+        now.addRuns(
             starts,
             gradients,
             from,

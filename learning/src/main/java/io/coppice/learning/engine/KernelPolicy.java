@@ -1,8 +1,8 @@
 package io.coppice.learning.engine;
 
 /**
- * Which layers are computed sparsely, with their active weights only: those up to a density. ND4J
- * computes all others, with zeros for the pruned weights.
+ * Which layers are computed sparsely, with their active weights only: those up to a density. All
+ * others are dense, with zeros for the pruned weights.
  *
  * @param crossover that density. Below 0: no layer is sparse; from 1 on: all are
  */
@@ -14,7 +14,7 @@ public record KernelPolicy(double crossover) {
    */
   public static final KernelPolicy USUAL = new KernelPolicy(0.45);
 
-  /** Every layer in ND4J. */
+  /** Every layer with all its weights. */
   public static final KernelPolicy DENSE = new KernelPolicy(-1);
 
   /** Every layer with its active weights, whatever its density. */

@@ -5,6 +5,7 @@ import io.coppice.learning.kernels.Kernels;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * The gradients of all weights of a linear layer, active or not, summed over the steps of a round.
@@ -21,7 +22,7 @@ final class LinearGradients {
   /** Columns that are computed at a time. Their inputs stay in the first-level cache. */
   private static final int WIDTH = 64;
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final int rows;
   private final int columns;
 
@@ -35,7 +36,7 @@ final class LinearGradients {
 
   private final List<float[]> outGradients = new ArrayList<>();
 
-  LinearGradients(Kernels kernels, FeatureMaps in, FeatureMaps out) {
+  LinearGradients(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out) {
     this.kernels = kernels;
     this.rows = out.shape().channels();
     this.columns = in.shape().channels();
@@ -86,7 +87,7 @@ final class LinearGradients {
       for (int row = 0; row < rows; row++) {
         if (ends[row] > row * all) {
           Arrays.fill(sums, 0f);
-          kernels.addRuns(places, gradients, row * all, ends[row], block, 0, sums, 0, WIDTH);
+          kernels.get().addRuns(places, gradients, row * all, ends[row], block, 0, sums, 0, WIDTH);
           target.add(offset + row * columns + column, sums, length);
         }
       }

@@ -3,6 +3,7 @@ package io.coppice.learning.engine;
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.kernels.SparseMatrix;
 import io.coppice.learning.model.ParameterTensor;
+import java.util.function.Supplier;
 
 /** A linear layer. It is always dense if a sparse matrix cannot have that many columns. */
 final class LinearLayer extends WeightedLayer {
@@ -13,7 +14,7 @@ final class LinearLayer extends WeightedLayer {
   private final LinearGradients allGradients;
 
   LinearLayer(
-      Kernels kernels,
+      Supplier<Kernels> kernels,
       FeatureMaps in,
       FeatureMaps out,
       ParameterTensor weight,
@@ -39,6 +40,6 @@ final class LinearLayer extends WeightedLayer {
     }
     return sparse
         ? new SparseLinear(kernels(), this, allGradients)
-        : new DenseLinear(this, allGradients);
+        : new DenseLinear(kernels(), this, allGradients);
   }
 }

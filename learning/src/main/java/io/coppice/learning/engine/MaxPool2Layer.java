@@ -1,6 +1,7 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
+import java.util.function.Supplier;
 
 /**
  * Max-pooling over squares of 2 x 2 pixels, including a ReLU right before it. The result is the
@@ -8,10 +9,10 @@ import io.coppice.learning.kernels.Kernels;
  */
 final class MaxPool2Layer extends Layer {
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final boolean rectified;
 
-  MaxPool2Layer(Kernels kernels, FeatureMaps in, FeatureMaps out, boolean rectified) {
+  MaxPool2Layer(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out, boolean rectified) {
     super(in, out);
     this.kernels = kernels;
     this.rectified = rectified;
@@ -19,11 +20,12 @@ final class MaxPool2Layer extends Layer {
 
   @Override
   void forward(boolean training) {
+    Kernels now = kernels.get();
     FeatureMaps in = in();
     FeatureMaps out = out();
     for (int c = 0; c < out.shape().channels(); c++) {
       for (int y = 0; y < out.shape().height(); y++) {
-        kernels.maxPool2(
+        now.maxPool2(
             in.values(),
             in.row(c, 2 * y),
             in.row(c, 2 * y + 1),
@@ -39,6 +41,7 @@ final class MaxPool2Layer extends Layer {
   /** Rows and columns that fill no square keep the gradient zero. */
   @Override
   void backward(TrainingStep step) {
+    Kernels now = kernels.get();
     FeatureMaps to = inGradient();
     if (to == null) {
       return;
@@ -48,7 +51,7 @@ final class MaxPool2Layer extends Layer {
     FeatureMaps by = outGradient();
     for (int c = 0; c < out.shape().channels(); c++) {
       for (int y = 0; y < out.shape().height(); y++) {
-        kernels.maxPool2Gradient(
+        now.maxPool2Gradient(
             in.values(),
             in.row(c, 2 * y),
             in.row(c, 2 * y + 1),

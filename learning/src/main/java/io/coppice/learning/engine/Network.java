@@ -6,10 +6,12 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.LayerStack;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * A network for one batch size. Sparse layers are computed with their active weights only, dense
- * ones in ND4J ({@link KernelPolicy}).
+ * ones with all ({@link KernelPolicy}). A network that only infers gives its dense linear layers to
+ * ND4J, if that is installed.
  *
  * <p>Not thread-safe, but networks do not affect each other. {@link #close} frees memory outside
  * the heap.
@@ -20,7 +22,7 @@ public final class Network implements AutoCloseable {
    * How a layer is computed.
    *
    * @param density fraction of its weights that is active
-   * @param sparse whether with its active weights only; otherwise in ND4J
+   * @param sparse whether with its active weights only; otherwise with all
    */
   public record LayerChoice(String layer, double density, boolean sparse) {}
 
@@ -34,7 +36,11 @@ public final class Network implements AutoCloseable {
   private Mask mask;
 
   private Network(
-      LayerStack stack, int batch, KernelPolicy policy, Kernels kernels, boolean training) {
+      LayerStack stack,
+      int batch,
+      KernelPolicy policy,
+      Supplier<Kernels> kernels,
+      boolean training) {
     if (batch < 1) {
       throw new IllegalArgumentException("A batch needs at least 1 sample, not " + batch + ".");
     }
@@ -49,18 +55,18 @@ public final class Network implements AutoCloseable {
 
   /** A network with gradients. */
   public static Network forTraining(LayerStack stack, int batch, KernelPolicy policy) {
-    return new Network(stack, batch, policy, Kernels.best(), true);
+    return new Network(stack, batch, policy, WarmUp::kernels, true);
   }
 
   /** A network without gradients, in half the memory. */
   public static Network forInference(LayerStack stack, int batch, KernelPolicy policy) {
-    return new Network(stack, batch, policy, Kernels.best(), false);
+    return new Network(stack, batch, policy, WarmUp::kernels, false);
   }
 
   /** A network on given kernels, for the tests. */
   static Network on(
       Kernels kernels, LayerStack stack, int batch, KernelPolicy policy, boolean training) {
-    return new Network(stack, batch, policy, kernels, training);
+    return new Network(stack, batch, policy, () -> kernels, training);
   }
 
   public ParameterLayout layout() {

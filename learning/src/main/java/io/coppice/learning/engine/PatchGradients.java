@@ -1,6 +1,7 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
+import java.util.function.Supplier;
 
 /**
  * The gradient of all weights of a convolution from patches of its input.
@@ -17,7 +18,7 @@ final class PatchGradients {
   /** Small maps are grouped, so that a sum is not loaded and stored for a handful of pixels. */
   private static final int PIXELS_A_GROUP = 128;
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final Layer layer;
   private final Window window;
 
@@ -43,7 +44,7 @@ final class PatchGradients {
   private final float[] values;
   private final int[] counts;
 
-  PatchGradients(Kernels kernels, Layer layer, Window window) {
+  PatchGradients(Supplier<Kernels> kernels, Layer layer, Window window) {
     this.kernels = kernels;
     this.layer = layer;
     this.window = window;
@@ -140,10 +141,11 @@ final class PatchGradients {
   }
 
   private void accumulate(int list, int output, float[] target) {
+    Kernels now = kernels.get();
     int from = list * listSize;
     int origin = output * window.rows().size() * gradientPitch;
     for (int row = 0; row < window.rows().size(); row++) {
-      kernels.addRuns(
+      now.addRuns(
           starts,
           values,
           from,

@@ -1,13 +1,14 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
+import java.util.function.Supplier;
 
 /** max(x, 0). */
 final class ReluLayer extends Layer {
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
 
-  ReluLayer(Kernels kernels, FeatureMaps in, FeatureMaps out) {
+  ReluLayer(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out) {
     super(in, out);
     this.kernels = kernels;
   }
@@ -17,18 +18,19 @@ final class ReluLayer extends Layer {
     FeatureMaps in = in();
     FeatureMaps out = out();
     if (in.isTight() && out.isTight()) {
-      kernels.relu(in.values(), 0, out.values(), 0, in.size());
+      kernels.get().relu(in.values(), 0, out.values(), 0, in.size());
       return;
     }
     for (int c = 0; c < in.shape().channels(); c++) {
       for (int y = 0; y < in.shape().height(); y++) {
-        kernels.relu(in.values(), in.row(c, y), out.values(), out.row(c, y), in.runLength());
+        kernels.get().relu(in.values(), in.row(c, y), out.values(), out.row(c, y), in.runLength());
       }
     }
   }
 
   @Override
   void backward(TrainingStep step) {
+    Kernels now = kernels.get();
     FeatureMaps to = inGradient();
     if (to == null) {
       return;
@@ -36,12 +38,12 @@ final class ReluLayer extends Layer {
     FeatureMaps out = out();
     FeatureMaps by = outGradient();
     if (to.isTight() && out.isTight() && by.isTight()) {
-      kernels.reluGradient(out.values(), 0, by.values(), 0, to.values(), 0, out.size());
+      now.reluGradient(out.values(), 0, by.values(), 0, to.values(), 0, out.size());
       return;
     }
     for (int c = 0; c < out.shape().channels(); c++) {
       for (int y = 0; y < out.shape().height(); y++) {
-        kernels.reluGradient(
+        now.reluGradient(
             out.values(),
             out.row(c, y),
             by.values(),

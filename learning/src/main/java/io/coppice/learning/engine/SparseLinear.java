@@ -5,11 +5,12 @@ import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.kernels.SparseMatrix;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.function.Supplier;
 
 /** A linear layer with its active weights only. */
 final class SparseLinear implements WeightComputation {
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final Layer layer;
   private final int rows;
   private final int columns;
@@ -21,7 +22,7 @@ final class SparseLinear implements WeightComputation {
   /**
    * @param allGradients sums up the gradients of all weights; null in a network that only infers
    */
-  SparseLinear(Kernels kernels, Layer layer, LinearGradients allGradients) {
+  SparseLinear(Supplier<Kernels> kernels, Layer layer, LinearGradients allGradients) {
     this.kernels = kernels;
     this.layer = layer;
     this.rows = layer.out().shape().channels();
@@ -67,11 +68,13 @@ final class SparseLinear implements WeightComputation {
 
   @Override
   public void forward(float[] bias) {
-    kernels.multiply(matrix, bias, layer.in().values(), layer.out().values(), layer.in().batch());
+    Kernels now = kernels.get();
+    now.multiply(matrix, bias, layer.in().values(), layer.out().values(), layer.in().batch());
   }
 
   @Override
   public void backward(TrainingStep step) {
+    Kernels now = kernels.get();
     if (step.collect() == Collect.GRADIENTS) {
       allGradients.record(layer.in(), layer.outGradient());
     }
@@ -80,7 +83,7 @@ final class SparseLinear implements WeightComputation {
       inGradient = layer.inGradient().values();
       Arrays.fill(inGradient, 0f);
     }
-    kernels.backward(
+    now.backward(
         matrix,
         layer.in().values(),
         layer.outGradient().values(),
@@ -103,7 +106,4 @@ final class SparseLinear implements WeightComputation {
     squares.addTo(target, offset, matrix.indices());
     allGradients.addTo(target, offset);
   }
-
-  @Override
-  public void close() {}
 }

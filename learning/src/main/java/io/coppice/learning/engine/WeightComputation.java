@@ -36,6 +36,7 @@ interface WeightComputation extends AutoCloseable {
   /** As {@link Layer#addGradients}, for the weight. */
   void addGradients(GradientTarget target, int offset);
 
+  /** Frees memory outside the heap. */
   @Override
-  void close();
+  default void close() {}
 }

@@ -5,6 +5,7 @@ import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import java.util.Arrays;
+import java.util.function.Supplier;
 
 /**
  * What convolutions and linear layers have in common: a weight and usually a bias. Every new mask
@@ -12,7 +13,7 @@ import java.util.Arrays;
  */
 abstract class WeightedLayer extends Layer {
 
-  private final Kernels kernels;
+  private final Supplier<Kernels> kernels;
   private final ParameterTensor weight;
 
   /** Null in a layer without a bias. */
@@ -27,7 +28,7 @@ abstract class WeightedLayer extends Layer {
   private WeightComputation computation;
 
   WeightedLayer(
-      Kernels kernels,
+      Supplier<Kernels> kernels,
       FeatureMaps in,
       FeatureMaps out,
       ParameterTensor weight,
@@ -44,7 +45,7 @@ abstract class WeightedLayer extends Layer {
     return weight;
   }
 
-  final Kernels kernels() {
+  final Supplier<Kernels> kernels() {
     return kernels;
   }
 
@@ -114,7 +115,7 @@ abstract class WeightedLayer extends Layer {
     for (int c = 0; c < bias.length; c++) {
       float sum = 0;
       for (int y = 0; y < by.shape().height(); y++) {
-        sum += kernels.sum(by.values(), by.row(c, y), by.runLength());
+        sum += kernels.get().sum(by.values(), by.row(c, y), by.runLength());
       }
       bias[c] -= step.learningRate() * sum;
       biasGradients[c] += step.summand(sum);

@@ -51,11 +51,6 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
     return !depthwise && rows.dilation() == 1 && columns.dilation() == 1;
   }
 
-  /** Whether ND4J can compute it. It needs the same padding at both ends. */
-  boolean isNative() {
-    return seesPatches() && rows.before() == rows.after() && columns.before() == columns.after();
-  }
-
   /** Margin around the input that the forward pass needs. */
   Margin margin() {
     return strided()

@@ -1,13 +1,13 @@
 package io.coppice.learning.kernels;
 
 /**
- * The arithmetic of pruned layers. {@link VectorKernels} uses the Vector API. {@link ScalarKernels}
- * has plain loops for a Java runtime without that module.
+ * The arithmetic of layers. {@link VectorKernels} uses the Vector API. {@link ScalarKernels} has
+ * plain loops for a Java runtime without that module.
  *
  * <p>Activations lie as {@code [channel][row][column][sample]}, the samples of a batch side by
  * side. So a shift by a pixel is a shift of a contiguous run, and one active weight of a
  * convolution is one multiply-add of two runs, whatever the pattern of the active weights. The same
- * memory is also the input of a linear layer. No kernel looks at a pruned weight.
+ * memory is also the input of a linear layer. Sparse kernels never look at a pruned weight.
  *
  * <p>Kernels may read arrays and write runs up to {@link #SLACK} floats beyond their end. The
  * caller allocates that much more.
@@ -35,9 +35,6 @@ public interface Kernels {
   /** A description of the implementation, for the log. */
   String description();
 
-  /** Bits of the processor's preferred vector; 0 if unknown. */
-  int vectorBits();
-
   /**
    * A convolution's forward pass, or its input gradient: every output run is the bias of its map
    * plus the weighted sum of the input runs that the map's active weights see.
@@ -53,6 +50,31 @@ public interface Kernels {
    */
   void correlate(
       Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep sweep);
+
+  /**
+   * Like {@link #correlate}, with all weights.
+   *
+   * @param weights {@code [map][offset]}
+   * @param offsets into the input, the same for every map
+   */
+  default void correlateAll(
+      float[] weights,
+      int[] offsets,
+      float[] bias,
+      float[] in,
+      int inOrigin,
+      float[] out,
+      int outOrigin,
+      Sweep rows) {
+    Sweep sweep = rows.merged(4 * SLACK);
+    sweep.fill(out, outOrigin, bias.length, bias);
+    Rows all = new Rows(weights, 0, offsets.length);
+    for (int y = 0; y < sweep.rows(); y++) {
+      Rows sums = new Rows(out, outOrigin + y * sweep.outPitch(), sweep.outPlane());
+      int p = inOrigin + y * sweep.inPitch();
+      addProduct(all, bias.length, offsets, offsets.length, in, p, sums, sweep.runLength());
+    }
+  }
 
   /**
    * The gradient of the active weights of a convolution: {@code gradient[k] = sum over y and i of
@@ -88,6 +110,14 @@ public interface Kernels {
       int length);
 
   /**
+   * Adds a product of matrices: {@code sums[r][i] += factors[r][j] * in[p + starts[j] + i]} for r
+   * below {@code rows}, j below {@code count} and i below {@code length}. Dense layers need no
+   * other kernel. As in {@link #addRuns}, every row of sums needs slack.
+   */
+  void addProduct(
+      Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length);
+
+  /**
    * A linear layer's forward pass, {@code y = W x + bias}.
    *
    * @param x {@code [columns][batch]}
@@ -113,8 +143,24 @@ public interface Kernels {
       float rate,
       float[] squares);
 
-  /** The sum of {@code length} values from index {@code from} on. */
-  float sum(float[] values, int from, int length);
+  /** The sum of {@code length} values. Four sums side by side do not wait for each other. */
+  default float sum(float[] values, int from, int length) {
+    float s0 = 0;
+    float s1 = 0;
+    float s2 = 0;
+    float s3 = 0;
+    int i = from;
+    for (; i + 4 <= from + length; i += 4) {
+      s0 += values[i];
+      s1 += values[i + 1];
+      s2 += values[i + 2];
+      s3 += values[i + 3];
+    }
+    for (; i < from + length; i++) {
+      s0 += values[i];
+    }
+    return (s0 + s2) + (s1 + s3);
+  }
 
   /** {@code out[o + i] = max(in[p + i], 0)} for i below {@code length}. */
   void relu(float[] in, int p, float[] out, int o, int length);

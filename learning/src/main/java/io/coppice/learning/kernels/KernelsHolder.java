@@ -15,12 +15,12 @@ final class KernelsHolder {
   private static Kernels choose() {
     if (ModuleLayer.boot().findModule("jdk.incubator.vector").isPresent()) {
       Kernels kernels = new VectorKernels();
-      LOG.info("Sparse kernels: {}.", kernels.description());
+      LOG.info("Kernels: {}.", kernels.description());
       return kernels;
     }
     Kernels kernels = Kernels.scalar();
     LOG.warn(
-        "Sparse kernels: {}, several times slower; start Java with --add-modules"
+        "Kernels: {}, several times slower; start Java with --add-modules"
             + " jdk.incubator.vector for the fast ones.",
         kernels.description());
     return kernels;

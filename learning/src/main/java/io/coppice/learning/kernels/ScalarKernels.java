@@ -14,25 +14,23 @@ final class ScalarKernels implements Kernels {
   }
 
   @Override
-  public int vectorBits() {
-    return 0;
-  }
-
-  @Override
   public void correlate(
       Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep sweep) {
+    sweep.fill(out, outOrigin, taps.maps(), bias);
     for (int map = 0; map < taps.maps(); map++) {
       for (int y = 0; y < sweep.rows(); y++) {
         int o = outOrigin + map * sweep.outPlane() + y * sweep.outPitch();
-        Arrays.fill(out, o, o + sweep.runLength(), bias == null ? 0 : bias[map]);
         for (int k = taps.start(map); k < taps.end(map); k++) {
           int p = inOrigin + taps.offsets()[k] + y * sweep.inPitch();
-          float weight = taps.values()[k];
-          for (int i = 0; i < sweep.runLength(); i++) {
-            out[o + i] += weight * in[p + i];
-          }
+          addRun(taps.values()[k], in, p, out, o, sweep.runLength());
         }
       }
+    }
+  }
+
+  private static void addRun(float factor, float[] in, int p, float[] sums, int o, int length) {
+    for (int i = 0; i < length; i++) {
+      sums[o + i] += factor * in[p + i];
     }
   }
 
@@ -70,8 +68,17 @@ final class ScalarKernels implements Kernels {
       int o,
       int length) {
     for (int j = from; j < to; j++) {
-      for (int i = 0; i < length; i++) {
-        sums[o + i] += factors[j] * in[p + starts[j] + i];
+      addRun(factors[j], in, p + starts[j], sums, o, length);
+    }
+  }
+
+  @Override
+  public void addProduct(
+      Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length) {
+    for (int row = 0; row < rows; row++) {
+      for (int j = 0; j < count; j++) {
+        float factor = factors.values()[factors.start(row) + j];
+        addRun(factor, in, p + starts[j], sums.values(), sums.start(row), length);
       }
     }
   }
@@ -83,12 +90,8 @@ final class ScalarKernels implements Kernels {
     }
     forEachWeight(
         matrix,
-        (row, k) -> {
-          int p = matrix.columns()[k] * batch;
-          for (int n = 0; n < batch; n++) {
-            y[row * batch + n] += matrix.values()[k] * x[p + n];
-          }
-        });
+        (row, k) ->
+            addRun(matrix.values()[k], x, matrix.columns()[k] * batch, y, row * batch, batch));
   }
 
   @Override
@@ -100,28 +103,17 @@ final class ScalarKernels implements Kernels {
       int batch,
       float rate,
       float[] squares) {
-    if (xGradient != null) {
-      multiplyTransposed(matrix, yGradient, xGradient, batch);
-    }
-    forEachWeight(
-        matrix,
-        (row, k) -> {
-          float gradient = dot(x, matrix.columns()[k] * batch, yGradient, row * batch, batch);
-          matrix.values()[k] -= rate * gradient;
-          if (squares != null) {
-            squares[k] += gradient * gradient;
-          }
-        });
-  }
-
-  private static void multiplyTransposed(
-      SparseMatrix matrix, float[] yGradient, float[] xGradient, int batch) {
     forEachWeight(
         matrix,
         (row, k) -> {
           int p = matrix.columns()[k] * batch;
-          for (int n = 0; n < batch; n++) {
-            xGradient[p + n] += matrix.values()[k] * yGradient[row * batch + n];
+          if (xGradient != null) {
+            addRun(matrix.values()[k], yGradient, row * batch, xGradient, p, batch);
+          }
+          float gradient = dot(x, p, yGradient, row * batch, batch);
+          matrix.values()[k] -= rate * gradient;
+          if (squares != null) {
+            squares[k] += gradient * gradient;
           }
         });
   }
@@ -142,15 +134,6 @@ final class ScalarKernels implements Kernels {
     float sum = 0;
     for (int i = 0; i < length; i++) {
       sum += a[p + i] * b[q + i];
-    }
-    return sum;
-  }
-
-  @Override
-  public float sum(float[] values, int from, int length) {
-    float sum = 0;
-    for (int i = from; i < from + length; i++) {
-      sum += values[i];
     }
     return sum;
   }

@@ -1,5 +1,7 @@
 package io.coppice.learning.kernels;
 
+import java.util.Arrays;
+
 /**
  * How a convolution walks over its maps: row by row, each as one run of columns and samples.
  *
@@ -24,5 +26,19 @@ public record Sweep(int rows, int runLength, int inPitch, int outPitch, int outP
     return runLength < shortRun && inPitch == outPitch && endsInItsMap
         ? new Sweep(1, run, inPitch, outPitch, outPlane)
         : this;
+  }
+
+  /**
+   * Sets all runs to the bias of their map.
+   *
+   * @param bias null for none
+   */
+  void fill(float[] out, int origin, int maps, float[] bias) {
+    for (int map = 0; map < maps; map++) {
+      for (int y = 0; y < rows; y++) {
+        int o = origin + map * outPlane + y * outPitch;
+        Arrays.fill(out, o, o + Kernels.withSlack(runLength), bias == null ? 0 : bias[map]);
+      }
+    }
   }
 }

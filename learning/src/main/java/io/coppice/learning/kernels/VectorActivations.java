@@ -13,28 +13,6 @@ interface VectorActivations extends Kernels {
   VectorSpecies<Float> Q = FloatVector.SPECIES_128;
   int Q_LANES = 4;
 
-  /**
-   * Four sums side by side, in a defined order. The Vector API's own reduction does not define one.
-   */
-  @Override
-  default float sum(float[] values, int from, int length) {
-    float s0 = 0;
-    float s1 = 0;
-    float s2 = 0;
-    float s3 = 0;
-    int i = from;
-    for (; i + 4 <= from + length; i += 4) {
-      s0 += values[i];
-      s1 += values[i + 1];
-      s2 += values[i + 2];
-      s3 += values[i + 3];
-    }
-    for (; i < from + length; i++) {
-      s0 += values[i];
-    }
-    return (s0 + s2) + (s1 + s3);
-  }
-
   @Override
   default void relu(float[] in, int p, float[] out, int o, int length) {
     int i = 0;

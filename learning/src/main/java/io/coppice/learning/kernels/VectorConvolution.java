@@ -1,6 +1,5 @@
 package io.coppice.learning.kernels;
 
-import java.util.Arrays;
 import jdk.incubator.vector.FloatVector;
 
 /** Convolution kernels on the Vector API. */
@@ -14,12 +13,7 @@ interface VectorConvolution extends VectorRuns {
   default void correlate(
       Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep rows) {
     Sweep sweep = rows.merged(SHORT_RUN);
-    for (int map = 0; map < taps.maps(); map++) {
-      for (int y = 0; y < sweep.rows(); y++) {
-        int o = outOrigin + map * sweep.outPlane() + y * sweep.outPitch();
-        Arrays.fill(out, o, o + Kernels.withSlack(sweep.runLength()), bias == null ? 0 : bias[map]);
-      }
-    }
+    sweep.fill(out, outOrigin, taps.maps(), bias);
     for (int y = 0; y < sweep.rows(); y++) {
       int p = inOrigin + y * sweep.inPitch();
       int o = outOrigin + y * sweep.outPitch();

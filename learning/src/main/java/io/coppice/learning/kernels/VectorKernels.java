@@ -7,11 +7,6 @@ final class VectorKernels implements VectorActivations, VectorConvolution, Vecto
 
   @Override
   public String description() {
-    return "Vector API, vectors of " + vectorBits() + " bits";
-  }
-
-  @Override
-  public int vectorBits() {
-    return FloatVector.SPECIES_PREFERRED.vectorBitSize();
+    return "Vector API, vectors of " + FloatVector.SPECIES_PREFERRED.vectorBitSize() + " bits";
   }
 }

@@ -19,6 +19,9 @@ interface VectorRuns extends Kernels {
   /** Vectors of the largest tile. With a few temporaries they fit the 16 registers of AVX2. */
   int TILE = 8;
 
+  /** Rows of a product that use a piece of the runs while it is in the cache. */
+  int ROWS_A_BLOCK = 64;
+
   @Override
   default void addRuns(
       int[] starts,
@@ -40,6 +43,76 @@ interface VectorRuns extends Kernels {
     for (; i < length; i += L) {
       one(starts, factors, from, to, in, p + i, sums, o + i);
     }
+  }
+
+  @Override
+  default void addProduct(
+      Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length) {
+    for (int first = 0; first < rows; first += ROWS_A_BLOCK) {
+      int last = Math.min(first + ROWS_A_BLOCK, rows) - 1;
+      for (int i = 0; i < length; i += 2 * L) {
+        int second = i + L < length ? L : 0;
+        for (int row = first; row <= last; row += 4) {
+          fourRows(factors, row, last, starts, count, in, p + i, sums, i, second);
+        }
+      }
+    }
+  }
+
+  /**
+   * Two vectors of four rows. At the edges a row or a vector is computed twice, with the same
+   * result, so one tile serves all sizes.
+   *
+   * @param last takes the place of missing rows
+   * @param second floats from the first vector to the second one
+   */
+  private static void fourRows(
+      Rows factors,
+      int row,
+      int last,
+      int[] starts,
+      int count,
+      float[] in,
+      int p,
+      Rows sums,
+      int i,
+      int second) {
+    int row1 = Math.min(row + 1, last);
+    int row2 = Math.min(row + 2, last);
+    int row3 = Math.min(row + 3, last);
+    float[] out = sums.values();
+    FloatVector a0 = FloatVector.fromArray(S, out, sums.start(row) + i);
+    FloatVector b0 = FloatVector.fromArray(S, out, sums.start(row) + i + second);
+    FloatVector a1 = FloatVector.fromArray(S, out, sums.start(row1) + i);
+    FloatVector b1 = FloatVector.fromArray(S, out, sums.start(row1) + i + second);
+    FloatVector a2 = FloatVector.fromArray(S, out, sums.start(row2) + i);
+    FloatVector b2 = FloatVector.fromArray(S, out, sums.start(row2) + i + second);
+    FloatVector a3 = FloatVector.fromArray(S, out, sums.start(row3) + i);
+    FloatVector b3 = FloatVector.fromArray(S, out, sums.start(row3) + i + second);
+    for (int j = 0; j < count; j++) {
+      FloatVector a = FloatVector.fromArray(S, in, p + starts[j]);
+      FloatVector b = FloatVector.fromArray(S, in, p + starts[j] + second);
+      FloatVector f = FloatVector.broadcast(S, factors.values()[factors.start(row) + j]);
+      a0 = f.fma(a, a0);
+      b0 = f.fma(b, b0);
+      f = FloatVector.broadcast(S, factors.values()[factors.start(row1) + j]);
+      a1 = f.fma(a, a1);
+      b1 = f.fma(b, b1);
+      f = FloatVector.broadcast(S, factors.values()[factors.start(row2) + j]);
+      a2 = f.fma(a, a2);
+      b2 = f.fma(b, b2);
+      f = FloatVector.broadcast(S, factors.values()[factors.start(row3) + j]);
+      a3 = f.fma(a, a3);
+      b3 = f.fma(b, b3);
+    }
+    a0.intoArray(out, sums.start(row) + i);
+    b0.intoArray(out, sums.start(row) + i + second);
+    a1.intoArray(out, sums.start(row1) + i);
+    b1.intoArray(out, sums.start(row1) + i + second);
+    a2.intoArray(out, sums.start(row2) + i);
+    b2.intoArray(out, sums.start(row2) + i + second);
+    a3.intoArray(out, sums.start(row3) + i);
+    b3.intoArray(out, sums.start(row3) + i + second);
   }
 
   private static void one(

@@ -18,11 +18,13 @@ import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.ReferenceNetwork;
 import io.coppice.learning.nn.Shape;
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.DoubleSupplier;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -409,7 +411,7 @@ class NetworkTest {
     LayerStack stack = architecture.stack();
     Random random = new Random(3);
     int batch = 5;
-    for (Kernels kernels : KERNELS) {
+    for (Kernels kernels : List.of(Kernels.best(), Kernels.scalar(), changingKernels())) {
       try (Network network = Network.on(kernels, stack, batch, new KernelPolicy(0.5), true)) {
         float[] model = InitialParameters.of(architecture, 3);
         for (double density : new double[] {1, 0.3, 0.7, 0.05, 0, 1, 0.4}) {
@@ -459,6 +461,27 @@ class NetworkTest {
         }
       }
     }
+  }
+
+  /** A warm-up may end at any moment, even within a layer. */
+  private static Kernels changingKernels() {
+    Random random = new Random(1);
+    return (Kernels)
+        Proxy.newProxyInstance(
+            Kernels.class.getClassLoader(),
+            new Class<?>[] {Kernels.class},
+            (_, method, arguments) -> method.invoke(KERNELS.get(random.nextInt(2)), arguments));
+  }
+
+  @Test
+  void plainLoopsComputeUntilTheWarmUpIsOver() {
+    CompletableFuture<Void> turn = new CompletableFuture<>();
+    CompletableFuture<Void> over = WarmUp.start(turn);
+    Kernels before = WarmUp.kernels();
+    turn.complete(null);
+    over.join();
+    assertThat(before).hasSameClassAs(Kernels.scalar());
+    assertThat(WarmUp.kernels()).isSameAs(Kernels.best());
   }
 
   @ParameterizedTest

@@ -79,6 +79,29 @@ class KernelsTest {
                 c.taps, c.in, c.inOrigin, outGradient, c.outOrigin, c.sweep, gradient));
   }
 
+  @Property(tries = 100, seed = "9")
+  void addProduct(
+      @ForAll @IntRange(min = 1, max = 70) int rows,
+      @ForAll @IntRange(min = 1, max = 100) int length,
+      @ForAll @IntRange(min = 0, max = 9) int count,
+      @ForAll long seed) {
+    Random random = new Random(seed);
+    int run = Kernels.withSlack(length);
+    int pitch = run + 1;
+    float[] in = draw(random, 3 + 30 + run);
+    int[] starts = random.ints(count, 0, 30).toArray();
+    Rows factors = new Rows(draw(random, 2 + rows * (count + 1)), 2, count + 1);
+    float[] expected = new float[1 + (rows + 1) * pitch];
+    Arrays.fill(expected, CANARY);
+    float[] actual = expected.clone();
+    scalar.addProduct(factors, rows, starts, count, in, 3, new Rows(expected, 1, pitch), length);
+    kernels.addProduct(factors, rows, starts, count, in, 3, new Rows(actual, 1, pitch), length);
+    for (int slack = 1 + length; slack < rows * pitch; slack += pitch) {
+      Arrays.fill(actual, slack, slack + run - length, CANARY);
+    }
+    assertThat(actual).isEqualTo(expected);
+  }
+
   @Property(tries = 200, seed = "3")
   void addRuns(
       @ForAll @IntRange(min = 1, max = 300) int length,

@@ -1,0 +1,84 @@
+package io.coppice.learning.engine;
+
+import io.coppice.learning.kernels.Kernels;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.InitialParameters;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets networks use plain loops until Java has compiled the fast kernels. Before that, the Vector
+ * API is far slower than they are. The two kinds of kernels may differ in the last bits.
+ */
+public final class WarmUp {
+
+  private static final Logger LOG = LoggerFactory.getLogger(WarmUp.class);
+  private static final Kernels PLAIN = Kernels.scalar();
+
+  /** The usual batch. Other sizes take some other paths, which are compiled when they are used. */
+  private static final int BATCH = 20;
+
+  /** Java may have no optimising compiler. */
+  private static final int MOST_STEPS = 200;
+
+  /** Leaves the processor to the compiler. */
+  private static final Duration PAUSE = Duration.ofMillis(50);
+
+  private static volatile boolean isPending;
+
+  private WarmUp() {}
+
+  static Kernels kernels() {
+    return isPending ? PLAIN : Kernels.best();
+  }
+
+  /**
+   * Switches all networks of the process to plain loops, and back once the others are faster.
+   *
+   * @param turn compiling begins when it is complete
+   * @return complete after the switch back
+   */
+  public static CompletableFuture<Void> start(CompletableFuture<?> turn) {
+    isPending = true;
+    return turn.thenRunAsync(WarmUp::compile, Thread.ofPlatform().daemon().name("warm-up")::start);
+  }
+
+  /** Switches to the fast kernels now, compiled or not. */
+  public static void end() {
+    isPending = false;
+  }
+
+  /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
+  private static void compile() {
+    try {
+      int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MOST_STEPS;
+      for (KernelPolicy policy : List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)) {
+        while (steps-- > 0
+            && isPending
+            && 2 * nanos(Kernels.best(), policy) > nanos(PLAIN, policy)) {
+          LockSupport.parkNanos(PAUSE.toNanos());
+        }
+      }
+      LOG.info("The kernels are warmed up.");
+    } finally {
+      end();
+    }
+  }
+
+  private static long nanos(Kernels kernels, KernelPolicy policy) {
+    Architecture tiny = new Architecture("lenet5", 1, 12, 12, 10);
+    float[] values = InitialParameters.of(tiny, 0); // also serve as images and gradients
+    try (Network network = Network.on(kernels, tiny.stack(), BATCH, policy, true)) {
+      network.load(values, Mask.full(tiny.layout()));
+      long start = CpuClock.nanos();
+      network.forward(values, new float[BATCH * tiny.classes()]);
+      network.train(values, 0, Collect.GRADIENTS);
+      return CpuClock.nanos() - start;
+    }
+  }
+}
