@@ -137,8 +137,8 @@ public final class AgentProgram extends Program {
 
   @Override
   protected AgentService start(Log log, MeterRegistry meters) {
-    AgentService agent =
-        new AgentService(log, identity, runs, run -> own, new SharedDevice(1), speed, meters);
+    SharedDevice device = SharedDevice.forOneAgent();
+    AgentService agent = new AgentService(log, identity, runs, run -> own, device, speed, meters);
     agent.start();
     return agent;
   }

@@ -117,6 +117,7 @@ public final class AgentService extends RunService {
 
   @Override
   protected void polled() {
+    restarts.add(runner -> runner.isRefused() && device.memory().hasRoomNow(runner.run()));
     while (!restarts.isEmpty()) {
       for (AgentRunner runner : runners(restarts.remove())) {
         forget(runner);

@@ -201,6 +201,9 @@ public final class EdgeAgent extends Supervised.Work {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
+      follower = null; // these two hold models
+      work = null;
+      device.memory().release(run);
       phase =
           refusal != null ? Phase.REFUSED : end != null || wasOver ? Phase.FINISHED : Phase.STOPPED;
       LOG.info("agent {} has left run {} ({})", identity.agentId(), run.id(), phase);
@@ -216,6 +219,7 @@ public final class EdgeAgent extends Supervised.Work {
     checkNetwork();
     checkAdmission(state);
     data = fittingData();
+    LOG.info(device.memory().reserve(run));
     if (stopped) {
       return; // its writer would fence the agent that has replaced this one
     }

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.learning.engine.WarmUp;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
@@ -9,19 +10,19 @@ import io.coppice.run.log.Log;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /**
  * What the agents of a process share. One of them reads the log for all, and the device is measured
@@ -36,6 +37,9 @@ public final class SharedDevice implements AutoCloseable {
 
   private static final Duration REST = Duration.ofSeconds(3);
 
+  /** How long the warm-up waits for the first round to be over. */
+  private static final int PATIENCE_SECONDS = 5;
+
   private record Shape(Architecture architecture, Loss loss, int batchSize) {
     Shape(RunDefinition run) {
       this(run.architecture(), run.loss(), run.definition().getTraining().getBatchSize());
@@ -46,6 +50,8 @@ public final class SharedDevice implements AutoCloseable {
 
   private final SharedFollower.Group followers = new SharedFollower.Group();
   private final Semaphore places;
+  private final RunMemory memory;
+  private final CompletableFuture<Void> used = new CompletableFuture<>();
   private final Map<Shape, Queue<LocalTrainer>> idle = new ConcurrentHashMap<>();
   private final ReentrantLock measuring = new ReentrantLock();
   private final Map<Round, CostProfiler.Profile> profiles = new HashMap<>();
@@ -55,7 +61,30 @@ public final class SharedDevice implements AutoCloseable {
    * @param places agents that may compute at the same time, at least 1
    */
   public SharedDevice(int places) {
+    this(places, Runtime.getRuntime()::maxMemory);
+  }
+
+  /**
+   * @param freeHeap bytes that all runs together may take
+   */
+  public SharedDevice(int places, LongSupplier freeHeap) {
     this.places = new Semaphore(places, true);
+    this.memory = new RunMemory(freeHeap);
+  }
+
+  /**
+   * The device of an agent that has its process to itself. It compiles the fast kernels in the
+   * background, but lets a first round that comes at once go first.
+   */
+  public static SharedDevice forOneAgent() {
+    SharedDevice device = new SharedDevice(1, RunMemory::freeHeap);
+    WarmUp.start(device.used.completeOnTimeout(null, PATIENCE_SECONDS, TimeUnit.SECONDS));
+    return device;
+  }
+
+  /** What the open runs need. */
+  public RunMemory memory() {
+    return memory;
   }
 
   /** As many places as there are processors. */
@@ -75,6 +104,7 @@ public final class SharedDevice implements AutoCloseable {
       return work.get();
     } finally {
       lastUse = System.nanoTime();
+      used.complete(null);
       places.release();
     }
   }
@@ -108,10 +138,7 @@ public final class SharedDevice implements AutoCloseable {
 
   /** Frees the idle trainers of a network. In a series of runs, each has another one. */
   void free(RunDefinition run) {
-    Queue<LocalTrainer> trainers = idle.remove(new Shape(run));
-    if (trainers != null) {
-      Stream.generate(trainers::poll).takeWhile(Objects::nonNull).forEach(LocalTrainer::close);
-    }
+    idle.remove(new Shape(run));
   }
 
   /**
@@ -133,6 +160,7 @@ public final class SharedDevice implements AutoCloseable {
         CostProfiler profiler =
             new CostProfiler(
                 shape.architecture, shape.loss, shape.batchSize, steps, round.withImportance);
+        WarmUp.end(); // plain loops have other costs
         places.acquire();
         try {
           profile = profiler.measure(MEASURING_TIME, cancelled);
@@ -150,7 +178,6 @@ public final class SharedDevice implements AutoCloseable {
   /** Frees the trainers. No agent may use the device afterwards. */
   @Override
   public void close() {
-    idle.values().forEach(trainers -> new ArrayDeque<>(trainers).forEach(LocalTrainer::close));
     idle.clear();
   }
 }

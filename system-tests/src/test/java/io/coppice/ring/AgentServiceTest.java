@@ -8,6 +8,7 @@ import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent.Phase;
+import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
 import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
@@ -99,18 +100,47 @@ class AgentServiceTest {
     }
   }
 
+  @Test
+  void runThatDoesNotFitWaitsUntilAnotherEnds() throws Exception {
+    RunDefinition stuck =
+        ring.define(
+            TestRuns.small("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+                .build());
+    long need = RunMemory.megabytes(stuck);
+    try (SharedDevice small = new SharedDevice(1, () -> (2 * need - 1) << 20);
+        AgentService agent = agent(List.of(), small)) {
+      agent.start();
+      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
+      define("second");
+      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "second", Phase.REFUSED));
+      assertThat(agent.faults())
+          .singleElement()
+          .asString()
+          .startsWith("Run second needs about " + need + " MB")
+          .contains("other runs take " + need + " MB", "-Xmx");
+      ring.kafka().command(stuck.id(), RunAction.FINISH, "", "");
+      await(agent, Map.of("stuck", Phase.FINISHED, "second", Phase.FINISHED));
+      assertThat(agent.faults()).isEmpty();
+      assertThat(small.memory().open()).isEmpty();
+    }
+  }
+
   private RunDefinition define(String id) throws Exception {
     return ring.define(
         TestRuns.tiny(id, 2, new Participation(1, 1, Definitions.NO_DEADLINE, null)).build());
   }
 
   private AgentService agent(List<String> runs) {
+    return agent(runs, device);
+  }
+
+  private AgentService agent(List<String> runs, SharedDevice on) {
     return new AgentService(
         ring.kafka(),
         new AgentIdentity(AGENT, AgentKey.inMemory(ring.keys(AGENT))),
         runs,
         run -> AgentData.of(ring.share(AGENT)),
-        device,
+        on,
         DeviceLink.LOCAL,
         meters);
   }

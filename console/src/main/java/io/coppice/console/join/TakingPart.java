@@ -48,7 +48,7 @@ public final class TakingPart implements AutoCloseable {
   private final ScheduledExecutorService chores =
       Executors.newScheduledThreadPool(4, Thread.ofPlatform().daemon().factory());
 
-  private final SharedDevice device = new SharedDevice(1);
+  private final SharedDevice device = SharedDevice.forOneAgent();
   private final PartnerHome home;
   private final Log log;
   private final OwnData data;
@@ -123,6 +123,7 @@ public final class TakingPart implements AutoCloseable {
       Set<String> now = new LinkedHashSet<>(agent.faults());
       now.addAll(keeper.faults());
       now.addAll(agent.slowness());
+      device.memory().open().forEach((run, mb) -> now.add(run + " needs about " + mb + " MB"));
       agent.phases().forEach((run, phase) -> text(phase).ifPresent(t -> now.add(run + " " + t)));
       now.stream().filter(Predicate.not(told::contains)).forEach(this::say);
       told = now;

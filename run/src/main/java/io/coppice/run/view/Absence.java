@@ -70,7 +70,7 @@ public final class Absence {
         + switch (absent.getReason()) {
           case DATA -> "its data do not fit the run; it knows where";
           case SAMPLES -> "it has too few samples for a private run";
-          case NETWORK -> "it cannot compute this network";
+          case NETWORK -> "it cannot compute this network, or has too little memory for it";
           case PRIVACY -> "it takes part only in private runs with partners that it knows";
           case CONSENT -> "its owner has not agreed to this definition";
           case UNANSWERED -> "its owner has not answered yet; 'coppice join' asks";

@@ -1,0 +1,104 @@
+package io.coppice.agent;
+
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.AbsenceReason;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+
+/**
+ * Counts the heap that a device's open runs need. A run that does not fit is refused before the
+ * agent joins. Otherwise it would end the process in some later round, and with it all other runs.
+ */
+public final class RunMemory {
+
+  private static final long MB = 1 << 20;
+
+  private final LongSupplier freeHeap;
+
+  /** Megabytes by run id. */
+  private final Map<String, Long> open = new HashMap<>();
+
+  private final Map<String, Long> refused = new HashMap<>();
+
+  /** Megabytes for all runs together. */
+  private long room;
+
+  /**
+   * @param freeHeap in bytes; asked while no run is open
+   */
+  RunMemory(LongSupplier freeHeap) {
+    this.freeHeap = freeHeap;
+  }
+
+  /** The heap that neither the program nor its data need. */
+  static long freeHeap() {
+    Runtime java = Runtime.getRuntime();
+    java.gc();
+    return java.maxMemory() - java.totalMemory() + java.freeMemory();
+  }
+
+  /** What a run needs at its peak, while its network is dense. docs/operations.md has the rule. */
+  public static long megabytes(RunDefinition run) {
+    long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
+    long batch = Math.max(4, run.definition().getTraining().getBatchSize());
+    long bytes = 4 * MB + 16 * batch * run.architecture().stack().activations();
+    for (ParameterTensor tensor : run.layout().tensors()) {
+      List<Integer> shape = tensor.shape();
+      bytes += tensor.size() * (perParameter + (shape.size() > 2 ? 28 : 0));
+      if (shape.size() == 2) { // importance keeps the inputs and gradients of a whole round
+        bytes += run.samplesPerRound() * (4L * shape.getLast() + 12L * shape.getFirst());
+      }
+    }
+    return Math.ceilDiv(bytes, MB);
+  }
+
+  /**
+   * Counts a run until it is released.
+   *
+   * @return a sentence on what it needs
+   * @throws RefusedException if it does not fit beside the other open runs
+   */
+  synchronized String reserve(RunDefinition run) {
+    if (open.isEmpty()) {
+      room = freeHeap.getAsLong() / MB;
+    }
+    open.remove(run.id());
+    long need = megabytes(run);
+    String sentence =
+        String.format(
+            "Run %s needs about %d MB of memory; Java has %d MB for runs, and other runs take %d MB",
+            run.id(), need, room, taken());
+    if (need + taken() > room) {
+      refused.put(run.id(), need);
+      throw new RefusedException(
+          AbsenceReason.NETWORK,
+          "%s: give it more, such as with COPPICE_JAVA_OPTS=-Xmx%dm.",
+          sentence,
+          (Runtime.getRuntime().maxMemory() / MB + need + taken() - room) * 11 / 10);
+    }
+    open.put(run.id(), need);
+    return sentence + ".";
+  }
+
+  synchronized void release(RunDefinition run) {
+    open.remove(run.id());
+  }
+
+  /** Whether a refused run fits by now, because others have ended. True only once. */
+  synchronized boolean hasRoomNow(RunDefinition run) {
+    Long need = refused.get(run.id());
+    return need != null && need + taken() <= room && refused.remove(run.id(), need);
+  }
+
+  /** Megabytes of the open runs, by id. */
+  public synchronized Map<String, Long> open() {
+    return Map.copyOf(open);
+  }
+
+  private long taken() {
+    return open.values().stream().mapToLong(Long::longValue).sum();
+  }
+}
