@@ -64,8 +64,8 @@ public final class Coppice implements Callable<Integer> {
     } catch (NoClassDefFoundError e) {
       LogFile.record(e);
       System.err.printf(
-          "'coppice %s' needs libraries that are not in the archive for partners: take the whole"
-              + " Coppice from its repository.%n",
+          "'coppice %s' needs libraries that are not in the archive for partners, which works only"
+              + " through a relay: take the whole Coppice from its repository.%n",
           args[0]);
       System.exit(FAILED);
     }
