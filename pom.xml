@@ -52,12 +52,15 @@
     <metadata-extractor.version>2.19.0</metadata-extractor.version>
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>1.35.0</google-java-format.version>
+    <jackson.version>2.21.9</jackson.version>
     <jline.version>3.30.6</jline.version>
     <jmh.version>1.37</jmh.version>
     <jqwik.version>1.9.3</jqwik.version>
     <kafka.version>4.3.1</kafka.version>
+    <log4j.version>2.25.5</log4j.version>
     <micronaut.platform.version>4.10.17</micronaut.platform.version>
     <nd4j.version>1.0.0-M2.1</nd4j.version>
+    <netty.version>4.2.21.Final</netty.version>
     <!-- Confluent's registry client is not on Maven Central, but Flink ships it under another package. -->
     <flink.version>2.3.0</flink.version>
     <onnxruntime.version>1.29.0</onnxruntime.version>
@@ -340,6 +343,28 @@
         <groupId>io.micronaut</groupId>
         <artifactId>micronaut-messaging</artifactId>
         <version>4.10.15</version>
+      </dependency>
+      <!-- These come before the Micronaut platform, whose versions have known holes. -->
+      <dependency>
+        <groupId>com.fasterxml.jackson</groupId>
+        <artifactId>jackson-bom</artifactId>
+        <version>${jackson.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.logging.log4j</groupId>
+        <artifactId>log4j-bom</artifactId>
+        <version>${log4j.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>${netty.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>io.micronaut.platform</groupId>
