@@ -6,6 +6,8 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.FileAppender;
+import java.io.File;
+import java.io.IOException;
 import java.nio.file.Path;
 import org.slf4j.LoggerFactory;
 
@@ -17,6 +19,27 @@ final class LogFile {
       "%d{ISO8601} %-5level [%thread] %logger{30} - "
           + "%replace(%replace(%msg%n%ex){'[\\p{C}&&[^\\n\\t]]', '?'}){'(?<=\\n)(?=\\S)', '  '}";
 
+  private static final long MOST_BYTES = 10 << 20;
+
+  /**
+   * Renames a full file, so that its name ends in .1. Logback's rolling policies do nothing if the
+   * path has a sign such as %.
+   */
+  private static final class Limited extends FileAppender<ILoggingEvent> {
+    @Override
+    protected synchronized void append(ILoggingEvent line) {
+      File full = new File(getFile());
+      if (full.length() >= MOST_BYTES && full.renameTo(new File(full + ".1"))) {
+        try {
+          openFile(getFile());
+        } catch (IOException e) {
+          return; // on a full disk, the line would be lost anyway
+        }
+      }
+      super.append(line);
+    }
+  }
+
   private LogFile() {}
 
   /** Sends all further log lines to a file. */
@@ -26,7 +49,7 @@ final class LogFile {
     encoder.setContext(context);
     encoder.setPattern(PATTERN);
     encoder.start();
-    FileAppender<ILoggingEvent> appender = new FileAppender<>();
+    FileAppender<ILoggingEvent> appender = new Limited();
     appender.setContext(context);
     appender.setFile(file.toString());
     appender.setEncoder(encoder);

@@ -58,7 +58,7 @@ public final class HttpPort implements AutoCloseable {
       try {
         answer = handler.answer(request);
       } catch (RuntimeException e) {
-        LOG.error("{} {} failed", request.getRequestMethod(), request.getRequestURI(), e);
+        LOG.error("a request failed", e); // anybody may have written its address
         answer = new Answer(500, "text/plain", e.toString());
       }
       byte[] body = answer.body().getBytes(UTF_8);
