@@ -97,6 +97,21 @@ class EmbeddedRegistryTest {
     }
   }
 
+  /** Any page in a browser on this machine can send this. */
+  @Test
+  void foreignPageRegistersNothing() throws Exception {
+    JsonNode before = get("/subjects");
+    HttpRequest request =
+        HttpRequest.newBuilder(URI.create(registry.url() + "/subjects/planted/versions"))
+            .headers("Origin", "http://evil.example", "Content-Type", "text/plain")
+            .POST(HttpRequest.BodyPublishers.ofString("{\"schema\": \"\\\"string\\\"\"}"))
+            .build();
+    try (HttpClient client = HttpClient.newHttpClient()) {
+      assertThat(client.send(request, BodyHandlers.discarding()).statusCode()).isBetween(400, 499);
+    }
+    assertThat(get("/subjects")).isEqualTo(before);
+  }
+
   @Test
   void showsSubjectsAndTheirVersions() throws Exception {
     assertThat(get("/subjects")).hasSize(Topic.values().length);
