@@ -52,7 +52,6 @@ final class HostCommand extends Subcommand {
     Optional<Dataset> test =
         Optional.ofNullable(testData)
             .map(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));
-    System.getProperties().putAll(RelayServer.HTTP);
     Coalition coalition = Coalition.in(directory, name);
     LogFile.open(directory.resolve("coppice.log"));
     try (StopSignal stop = new StopSignal();

@@ -21,6 +21,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /**
  * The newest records of most partitions in memory. So the brokers send each record once, however
@@ -160,10 +161,16 @@ final class LogTail {
     return Optional.of(new Fetched(entries, next, lag));
   }
 
-  /** Follows the log until it is stopped. */
-  void follow(RecordSource source, BooleanSupplier stopped) {
+  /**
+   * Follows the log until it is stopped.
+   *
+   * @param first sees each record before those who wait for it
+   */
+  void follow(RecordSource source, Consumer<Entry> first, BooleanSupplier stopped) {
     while (!stopped.getAsBoolean()) {
-      add(source.fetch(next(), POLL));
+      Fetched fetched = source.fetch(next(), POLL);
+      fetched.entries().forEach(first);
+      add(fetched);
     }
   }
 }

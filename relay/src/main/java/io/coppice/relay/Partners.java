@@ -97,12 +97,11 @@ public final class Partners {
   }
 
   public Optional<Partner> find(String name) {
-    Path file = directory.resolve(name);
-    if (!LogKeys.isName(name) || !Files.exists(file)) {
+    if (!LogKeys.isName(name) || !Files.exists(directory.resolve(name))) {
       return Optional.empty();
     }
     try {
-      List<String> lines = Files.readAllLines(file);
+      List<String> lines = Files.readAllLines(directory.resolve(name));
       String[] invited = lines.getFirst().split(" ");
       return Optional.of(
           new Partner(
@@ -166,7 +165,7 @@ public final class Partners {
                         agent.getPartner()));
     if (!Signatures.isSigned(
         Invitation.redeemed(address, line),
-        ByteBuffer.wrap(Base64.getDecoder().decode(signature)),
+        Sessions.signature(signature),
         Signatures.publicKey(partner.invitation()))) {
       throw Refusal.of(
           403,

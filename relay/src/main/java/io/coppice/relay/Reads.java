@@ -1,16 +1,19 @@
 package io.coppice.relay;
 
+import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.log.Transport;
+import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.Counter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -18,25 +21,50 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
-/** Reads the log for all partners: the newest records once, older ones through a few readers. */
+/**
+ * Reads the log for all partners: the newest records once, older ones through a few readers. A
+ * partner has at most one reader at a time, and nobody waits for new records with one.
+ */
 final class Reads implements AutoCloseable {
 
   /** Partners that read older records at the same time. The others wait for their turn. */
   private static final int READERS = 4;
 
   /** An empty answer is right, too: the partner asks again. */
-  private static final Duration OLD_RECORDS = Duration.ofSeconds(2);
+  private static final Duration OLD_RECORDS = Duration.ofSeconds(1);
+
+  private static final Fetched NOTHING = new Fetched(List.of(), Map.of(), 0);
 
   private final Transport kafka;
   private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
-  private final BlockingQueue<Optional<RecordSource>> readers = new ArrayBlockingQueue<>(READERS);
+  private final BlockingQueue<Optional<RecordSource>> readers =
+      new ArrayBlockingQueue<>(READERS, true);
+  private final Map<String, Lock> turns = new ConcurrentHashMap<>();
   private final LogTail tail;
-  private final Supervised<Follower> follower;
+  private final Supervised<Supervised.Work> follower;
 
-  Reads(Transport kafka, Counter failures) {
-    this.kafka = kafka;
+  /**
+   * @param news sees each new record before partners do
+   */
+  Reads(ClusterConfig cluster, Consumer<Entry> news, Counter failures) {
+    // Kafka's client reads ahead. At the end of a partition, its next user would wait for that.
+    Map<String, String> hasty = new HashMap<>(cluster.clientProperties());
+    hasty.put("fetch.max.wait.ms", "1");
+    this.kafka =
+        Transport.of(
+            new ClusterConfig(
+                cluster.bootstrapServers(),
+                cluster.registryUrl(),
+                cluster.topicPrefix(),
+                hasty,
+                Map.of()));
     for (int r = 0; r < READERS; r++) {
       readers.add(Optional.empty());
     }
@@ -55,19 +83,19 @@ final class Reads implements AutoCloseable {
                   }
                   return reader.offsets(places, RecordSource.END);
                 }));
-    this.follower = new Supervised<>("relay-tail", () -> null, Follower::new, failures);
+    // Follows the log from where the last attempt has stopped.
+    Supplier<Supervised.Work> attempts =
+        () ->
+            new Supervised.Work() {
+              @Override
+              public void run() {
+                try (RecordSource source = Transport.of(cluster).source()) {
+                  tail.follow(source, news, () -> stopped);
+                }
+              }
+            };
+    this.follower = new Supervised<>("relay-tail", () -> null, attempts, failures);
     follower.start();
-  }
-
-  /** Follows the log from where the last attempt has stopped. */
-  private final class Follower extends Supervised.Work {
-
-    @Override
-    public void run() {
-      try (RecordSource source = kafka.source()) {
-        tail.follow(source, () -> stopped);
-      }
-    }
   }
 
   /** Number of partitions of a topic; 0 if partners cannot read it. */
@@ -80,43 +108,65 @@ final class Reads implements AutoCloseable {
   }
 
   /** As {@link RecordSource#offsets}. */
-  Map<Place, Long> offsets(Collection<Place> places, long since) {
+  Map<Place, Long> offsets(Partner partner, Collection<Place> places, long since) {
     places.forEach(this::check);
-    return borrow(reader -> reader.offsets(places, since));
+    return borrow(partner, reader -> reader.offsets(places, since));
   }
 
   private void check(Place place) {
-    if (place.partition() >= partitions(place.topic())) {
+    if (place.partition() < 0 || place.partition() >= partitions(place.topic())) {
       throw Refusal.of(422, "The log has no partition %s.", place);
     }
   }
 
   /** As {@link RecordSource#fetch}. */
-  Fetched fetch(Map<Place, Long> from, Duration atMost) throws InterruptedException {
+  Fetched fetch(Partner partner, Map<Place, Long> from, Duration atMost)
+      throws InterruptedException {
     from.keySet().forEach(this::check);
+    from.values().forEach(offset -> Request.number(offset.toString(), Long.MAX_VALUE));
     Optional<Fetched> newest = tail.read(from, atMost);
-    return newest.isPresent() ? newest.get() : older(from);
+    return newest.isPresent() ? newest.get() : older(partner, from, atMost);
   }
 
   /**
    * Adds what is in memory: updates never are, and other partitions would wait for them forever.
    */
-  private Fetched older(Map<Place, Long> from) throws InterruptedException {
+  private Fetched older(Partner partner, Map<Place, Long> from, Duration atMost)
+      throws InterruptedException {
     Map<Place, Long> old = new HashMap<>(from);
     old.entrySet().removeIf(at -> tail.holds(at.getKey(), at.getValue()));
     if (old.isEmpty()) {
       return new Fetched(List.of(), from, 0); // the tail has moved meanwhile
     }
+    Fetched fetched = borrow(partner, reader -> fetchWhatIsThere(reader, old));
     Map<Place, Long> held = new HashMap<>(from);
     held.keySet().removeAll(old.keySet());
-    Fetched fetched = borrow(reader -> reader.fetch(old, OLD_RECORDS));
-    Fetched newest =
-        tail.read(held, Duration.ZERO).orElseGet(() -> new Fetched(List.of(), held, 0));
+    Duration wait =
+        fetched.next().isEmpty() ? Collections.min(List.of(atMost, OLD_RECORDS)) : Duration.ZERO;
+    Fetched newest = tail.read(held, wait).orElse(NOTHING);
     List<Entry> entries = new ArrayList<>(fetched.entries());
     entries.addAll(newest.entries());
-    Map<Place, Long> next = new HashMap<>(fetched.next());
+    Map<Place, Long> next = new HashMap<>(from);
+    next.putAll(fetched.next());
     next.putAll(newest.next());
     return new Fetched(entries, next, fetched.lag() + newest.lag());
+  }
+
+  private static Fetched fetchWhatIsThere(RecordSource reader, Map<Place, Long> from) {
+    Map<Place, Long> ends = reader.offsets(from.keySet(), RecordSource.END);
+    Map<Place, Long> there = new HashMap<>(from);
+    there.entrySet().removeIf(at -> at.getValue() >= ends.get(at.getKey()));
+    return there.isEmpty() ? NOTHING : reader.fetch(there, OLD_RECORDS);
+  }
+
+  private <V> V borrow(Partner partner, Function<RecordSource, V> action) {
+    Lock turn = turns.computeIfAbsent(partner.name(), _ -> new ReentrantLock(true));
+    turn.lock();
+    try {
+      return borrow(action);
+    } finally {
+      turn.unlock();
+    }
   }
 
   private <V> V borrow(Function<RecordSource, V> action) {

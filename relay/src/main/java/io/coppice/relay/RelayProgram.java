@@ -31,7 +31,6 @@ public final class RelayProgram extends Program {
 
   @Override
   protected void prepare(ClusterOptions cluster) {
-    System.getProperties().putAll(RelayServer.HTTP);
     coalition = Coalition.in(directory, name);
   }
 

@@ -2,12 +2,10 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpServer;
-import com.sun.net.httpserver.HttpsConfigurator;
-import com.sun.net.httpserver.HttpsServer;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.Log;
+import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.Wire;
@@ -16,11 +14,19 @@ import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.WrittenSchema;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.Health;
 import io.coppice.service.Service;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micronaut.context.ApplicationContext;
+import io.micronaut.context.ApplicationContextBuilder;
+import io.micronaut.http.HttpResponse;
+import io.micronaut.http.MutableHttpResponse;
+import io.micronaut.http.server.exceptions.ServerStartupException;
+import io.micronaut.http.server.netty.NettyServerCustomizer;
+import io.micronaut.runtime.server.EmbeddedServer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -29,15 +35,15 @@ import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
+import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
-import org.apache.avro.SchemaParseException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,21 +71,13 @@ public final class RelayServer implements Service {
 
   private static final Logger LOG = LoggerFactory.getLogger(RelayServer.class);
 
-  /** Open requests of a partner. Each agent has one or two, each keeper a few. */
-  private static final int MOST_REQUESTS = 2_500;
+  /** Of a partner. A request stays open for a while after its connection is closed. */
+  private static final int MOST_REQUESTS = 2 * Gate.MOST_CONNECTIONS;
 
   private static final int MOST_PARTS = 10_000;
 
-  /**
-   * Settings of Java's HTTP server, whose defaults are for a few browsers. It reads them when the
-   * process opens its first server, which is not a relay.
-   */
-  public static final Map<String, String> HTTP =
-      Map.of(
-          "sun.net.httpserver.nodelay", "true",
-          "sun.net.httpserver.maxIdleConnections", "20000",
-          "sun.net.httpserver.maxReqTime", "300",
-          "sun.net.httpserver.maxRspTime", "300");
+  /** Between two failures in the log. Anybody may find a request that fails. */
+  private static final Duration QUIET = Duration.ofSeconds(10);
 
   /**
    * Where partners find the relay.
@@ -106,8 +104,8 @@ public final class RelayServer implements Service {
   private final SchemaRegistry registry;
   private final LogSerdes serdes;
   private final String topicPrefix;
-  private final HttpServer http;
-  private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
+  private final ApplicationContext http;
+  private final AtomicLong quietUntil = new AtomicLong();
 
   /** By partner. */
   private final Map<String, Integer> openRequests = new ConcurrentHashMap<>();
@@ -118,84 +116,94 @@ public final class RelayServer implements Service {
    * @throws UserError if the port cannot be opened
    */
   public RelayServer(Log log, Partners partners, Door door, MeterRegistry meters) {
-    Transport kafka = Transport.of(log.cluster());
     Counter failures =
         Counter.builder("coppice.relay.failures")
             .description("Times that the relay's work on the log failed and started over")
             .register(meters);
     this.partners = partners;
     this.sessions = new Sessions(partners, door.address(), InstantSource.system());
-    this.registry = kafka.registry();
+    this.registry = Transport.of(log.cluster()).registry();
     this.serdes = log.serdes();
     this.topicPrefix = log.cluster().topicPrefix();
     log.serdes().registerAll(topicPrefix);
-    this.http = open(door);
-    this.reads = new Reads(kafka, failures);
-    this.writes =
-        new Writes(
-            kafka,
-            topicPrefix + "relay." + door.listen().getPort(),
-            new WriteChecks(log, reads::partitions),
-            failures);
-    http.createContext("/", this::handle);
-    http.setExecutor(handlers);
-    http.start();
-    LOG.info("partners reach the log at {}", door.address());
-  }
-
-  private static HttpServer open(Door door) {
+    Allowances allowances = new Allowances(serdes);
+    this.reads = new Reads(log.cluster(), allowances::follow, failures);
+    this.http = context(door).singletons(this).start();
+    EmbeddedServer server = http.getBean(EmbeddedServer.class);
+    http.getBean(NettyServerCustomizer.Registry.class).register(new Gate(sessions, door.tls()));
+    String id = topicPrefix + "relay." + door.listen().getPort();
+    this.writes = new Writes(log, id, reads, allowances, failures);
     try {
-      if (door.tls().isEmpty()) {
-        return HttpServer.create(door.listen(), 0);
-      }
-      HttpsServer https = HttpsServer.create(door.listen(), 0);
-      https.setHttpsConfigurator(new HttpsConfigurator(door.tls().get()));
-      return https;
-    } catch (IOException e) {
+      server.start();
+    } catch (ServerStartupException e) {
+      http.close();
+      writes.close();
+      reads.close();
       throw UserError.failed(
           e,
           "Port %d of %s cannot be opened for partners: %s.",
           door.listen().getPort(),
           door.listen().getHostString(),
-          e.getMessage());
+          Objects.requireNonNullElse(e.getCause(), e).getMessage());
     }
+    writes.start(); // not sooner: it would fence the relay that has the port
+    LOG.info("partners reach the log at {}", door.address());
   }
 
-  private void handle(HttpExchange exchange) throws IOException {
-    try (exchange) {
-      exchange.getResponseHeaders().set("Cache-Control", "no-store");
-      try {
-        send(exchange, 200, answer(Request.of(exchange)));
-      } catch (Refusal refusal) {
-        if (refusal.loginHelps()) {
-          exchange.getResponseHeaders().set(RelayClient.LOGIN_HEADER, "required");
-        }
-        if (refusal.status() == 429) {
-          exchange.getResponseHeaders().set("Retry-After", "1");
-        }
-        send(exchange, refusal.status(), refusal.getMessage().getBytes(UTF_8));
-      } catch (Wire.FormatException e) {
-        send(exchange, 422, e.getMessage().getBytes(UTF_8));
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      } catch (RuntimeException e) {
-        LOG.error("{} cannot be answered", exchange.getRequestURI(), e);
-        send(exchange, 503, "The relay has a problem; its log says which.".getBytes(UTF_8));
+  private static ApplicationContextBuilder context(Door door) {
+    Map<String, Object> settings =
+        Map.of(
+            "micronaut.server.host",
+            door.listen().getHostString(),
+            "micronaut.server.port",
+            door.listen().getPort(),
+            "micronaut.server.idle-timeout",
+            "60s",
+            "micronaut.server.netty.max-header-size",
+            8 << 10,
+            "micronaut.server.netty.max-initial-line-length",
+            16 << 10, // it names partitions
+            "micronaut.netty.event-loops.default.shutdown-quiet-period",
+            "0s");
+    return ApplicationContext.builder().properties(settings).deduceEnvironment(false).banner(false);
+  }
+
+  HttpResponse<byte[]> handle(Request request) {
+    MutableHttpResponse<byte[]> response =
+        HttpResponse.<byte[]>ok().header("Cache-Control", "no-store");
+    try {
+      return response.body(answer(request));
+    } catch (Refusal refusal) {
+      if (refusal.loginHelps()) {
+        response.header(RelayClient.LOGIN_HEADER, "required");
       }
+      if (refusal.status() == 429) {
+        response.header("Retry-After", "1");
+      }
+      return response.status(refusal.status()).body(bytes(refusal.getMessage()));
+    } catch (Wire.FormatException e) {
+      return response.status(422).body(bytes(e.getMessage()));
+    } catch (IOException
+        | InterruptedException
+        | RuntimeException
+        | OutOfMemoryError
+        | StackOverflowError e) {
+      long now = System.currentTimeMillis();
+      if (quietUntil.getAndUpdate(time -> time > now ? time : now + QUIET.toMillis()) <= now) {
+        // Without its message, which may quote the request.
+        List<StackTraceElement> place = Stream.of(e.getStackTrace()).limit(12).toList();
+        LOG.error("a request failed with {} at {}", e.getClass().getName(), place);
+      }
+      return response.status(503).body(bytes("The relay has a problem; its log says which."));
     }
-  }
-
-  private static void send(HttpExchange exchange, int status, byte[] body) throws IOException {
-    exchange.sendResponseHeaders(status, body.length == 0 ? -1 : body.length);
-    exchange.getResponseBody().write(body);
   }
 
   private byte[] answer(Request request) throws IOException, InterruptedException {
     return switch (request.route()) {
       case "GET challenge" -> bytes(sessions.challenge());
-      case "POST login" -> bytes(sessions.login(request.text()));
+      case "POST login" -> bytes(sessions.login(request.text(Request.STRANGERS_BODY)));
       case "POST partners" -> {
-        String[] lines = request.text().split("\n", 2);
+        String[] lines = request.text(Request.STRANGERS_BODY).split("\n", 2);
         partners.redeem(lines[0], lines[lines.length - 1]);
         yield bytes("Welcome.");
       }
@@ -221,22 +229,28 @@ public final class RelayServer implements Service {
       case "GET partners" -> bytes(partnerLines());
       case "GET log" -> bytes(topicLines());
       case "GET schemas" -> bytes(schema(request.word(0)));
-      case "POST schemas" -> bytes(String.valueOf(schemaId(request.word(0), request.text())));
+      case "POST schemas" ->
+          bytes(String.valueOf(schemaId(request.word(0), request.text(Request.LONGEST_TEXT))));
       case "GET offsets" ->
           bytes(
               Wire.text(
                   reads.offsets(
+                      partner,
                       Arrays.stream(request.value("at").split(",")).map(Wire::place).toList(),
                       Request.number(request.value("since"), Long.MAX_VALUE))));
       case "GET records" -> {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
         long wait = Request.number(request.value("wait"), Wire.LONGEST_WAIT_SECONDS);
-        Wire.write(reads.fetch(Wire.offsets(request.value("from")), Duration.ofSeconds(wait)), out);
+        Fetched fetched =
+            reads.fetch(partner, Wire.offsets(request.value("from")), Duration.ofSeconds(wait));
+        int bytes = (int) fetched.entries().stream().mapToLong(Entry::bytes).sum();
+        request.expect(bytes);
+        ByteArrayOutputStream out = new ByteArrayOutputStream(bytes + bytes / 8);
+        Wire.write(fetched, out);
         yield out.toByteArray();
       }
       case "PUT writes" -> {
         int part = (int) Request.number(request.word(1), MOST_PARTS);
-        writes.upload(partner, request.word(0), part, request.body());
+        writes.upload(partner, request.word(0), part, request.body(Request.LARGEST_BODY));
         yield bytes("Kept.");
       }
       case "POST writes" -> {
@@ -244,7 +258,11 @@ public final class RelayServer implements Service {
         yield bytes(
             String.valueOf(
                 writes.commit(
-                    partner, request.word(0), parts, request.body(), request.isRepeated())));
+                    partner,
+                    request.word(0),
+                    parts,
+                    request.body(Request.LARGEST_BODY),
+                    request.isRepeated())));
       }
       default -> throw Refusal.of(404, "A relay has no '%s'.", request.route());
     };
@@ -293,14 +311,16 @@ public final class RelayServer implements Service {
             .filter(WriteChecks.TOPICS::contains)
             .orElseThrow(() -> Refusal.of(422, "Partners do not write topic %s.", suffix));
     try {
+      Schema parsed = new Schema.Parser().parse(schema);
+      WrittenSchema.check(parsed); // a few kB can take hours to compare
       return registry
-          .find(topic.name(topicPrefix) + "-value", new Schema.Parser().parse(schema))
+          .find(topic.name(topicPrefix) + "-value", parsed)
           .orElseThrow(
               () ->
                   Refusal.of(
                       422,
                       "The operator's Coppice does not know your version: ask which one to use."));
-    } catch (SchemaParseException e) {
+    } catch (IOException | AvroRuntimeException | NullPointerException e) { // for unknown types
       throw Refusal.of(422, "This is not a schema: %s", e.getMessage());
     }
   }
@@ -314,8 +334,7 @@ public final class RelayServer implements Service {
 
   @Override
   public void close() {
-    http.stop(0);
-    handlers.shutdownNow(); // polls would wait for records
+    http.close();
     writes.close();
     reads.close();
   }

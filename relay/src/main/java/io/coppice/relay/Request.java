@@ -2,37 +2,27 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.sun.net.httpserver.HttpExchange;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.Wire;
-import java.io.IOException;
-import java.net.URLDecoder;
-import java.util.HashMap;
-import java.util.Map;
+import io.micronaut.http.HttpRequest;
+import io.micronaut.http.server.netty.NettyHttpRequest;
 import java.util.Optional;
 
 /** What a client asks for. */
-record Request(HttpExchange exchange, String[] path, Map<String, String> query) {
+record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
 
-  private static final int LARGEST_BODY = Wire.PART_BYTES + 1024;
-  private static final int LONGEST_TEXT = 64 << 10;
+  static final int LARGEST_BODY = Wire.PART_BYTES + 1024;
+  static final int STRANGERS_BODY = 4 << 10;
+  static final int LONGEST_TEXT = 64 << 10;
   private static final String BEARER = "Bearer ";
 
-  static Request of(HttpExchange exchange) {
-    Map<String, String> query = new HashMap<>();
-    String text = Optional.ofNullable(exchange.getRequestURI().getRawQuery()).orElse("");
-    for (String pair : text.split("&")) {
-      String[] words = pair.split("=", 2);
-      if (words.length == 2) {
-        query.put(words[0], URLDecoder.decode(words[1], UTF_8));
-      }
-    }
-    return new Request(exchange, exchange.getRequestURI().getPath().split("/"), query);
+  static Request of(HttpRequest<?> http, byte[] body) {
+    return new Request((NettyHttpRequest<?>) http, http.getPath().split("/"), body);
   }
 
   /** Method, and what follows the version in the path, such as {@code GET log}. */
   String route() {
-    return exchange.getRequestMethod() + " " + (path.length > 2 ? path[2] : "");
+    return http.getMethodName() + " " + path[2];
   }
 
   /** A word of the path after the route, from 0. */
@@ -44,7 +34,7 @@ record Request(HttpExchange exchange, String[] path, Map<String, String> query) 
   }
 
   String value(String name) {
-    return Optional.ofNullable(query.get(name))
+    return Optional.ofNullable(http.getParameters().get(name))
         .orElseThrow(() -> Refusal.of(400, "The request needs '%s'.", name));
   }
 
@@ -62,29 +52,36 @@ record Request(HttpExchange exchange, String[] path, Map<String, String> query) 
   }
 
   String token() {
-    String header = exchange.getRequestHeaders().getFirst("Authorization");
+    return token(http.getHeaders().get("Authorization"));
+  }
+
+  /**
+   * @param header null if there is none
+   */
+  static String token(String header) {
     return header != null && header.startsWith(BEARER) ? header.substring(BEARER.length()) : "";
   }
 
   /** Whether the client has sent the same request before, and got no answer. */
   boolean isRepeated() {
-    return exchange.getRequestHeaders().containsKey(RelayClient.REPEATED_HEADER);
+    return http.getHeaders().contains(RelayClient.REPEATED_HEADER);
   }
 
-  byte[] body() throws IOException {
-    return body(LARGEST_BODY);
+  /** Reserves memory for a large answer. */
+  void expect(long answerBytes) {
+    if (!http.getChannelHandlerContext().channel().attr(Gate.CONNECTION).get().hold(answerBytes)) {
+      throw Refusal.of(429, "Read the answers to your other requests first.");
+    }
   }
 
-  private byte[] body(int most) throws IOException {
-    byte[] body = exchange.getRequestBody().readNBytes(most + 1);
-    if (body.length > most) {
+  byte[] body(int most) {
+    if (bytes.length > most) {
       throw Refusal.of(413, "A request must have at most %d bytes.", most);
     }
-    return body;
+    return bytes;
   }
 
-  /** Strangers send text, too, so it is short. */
-  String text() throws IOException {
-    return new String(body(LONGEST_TEXT), UTF_8);
+  String text(int most) {
+    return new String(body(most), UTF_8);
   }
 }

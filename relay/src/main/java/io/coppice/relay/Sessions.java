@@ -1,12 +1,11 @@
 package io.coppice.relay;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Membership;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
+import io.coppice.schemas.keys.TrustedKeysFile;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -96,19 +95,28 @@ final class Sessions {
     }
     used.values().removeIf(time -> time <= now);
     sessions.values().removeIf(session -> session.until() <= now);
-    String token = randomText();
+    // Logins within an hour share a token, so that a partner cannot fill the memory with them.
+    String token =
+        seal(
+            String.join(
+                " ", "token", lines[0], TrustedKeysFile.line(agent), "" + now / LOGIN.toMillis()));
     sessions.put(token, new Session(lines[0], agent.getPublicKey(), now + LOGIN.toMillis()));
     return token;
   }
 
   private boolean isSigned(ByteBuffer key, String partner, String challenge, String signature) {
+    return Signatures.isSigned(
+        Membership.login(address, partner, challenge),
+        signature(signature),
+        Signatures.publicKey(key));
+  }
+
+  /** The bytes of a signature in base64. */
+  static ByteBuffer signature(String text) {
     try {
-      return Signatures.isSigned(
-          Membership.login(address, partner, challenge),
-          ByteBuffer.wrap(Base64.getDecoder().decode(signature.getBytes(UTF_8))),
-          Signatures.publicKey(key));
+      return ByteBuffer.wrap(Base64.getDecoder().decode(text));
     } catch (IllegalArgumentException e) {
-      return false; // not base64
+      throw Refusal.of(400, "A signature must be in base64.");
     }
   }
 
@@ -118,6 +126,11 @@ final class Sessions {
     return dot > 0 && seal(challenge.substring(0, dot)).equals(challenge.substring(dot + 1))
         ? Optional.of(Long.parseLong(challenge.substring(0, challenge.indexOf('.'))))
         : Optional.empty();
+  }
+
+  /** Whose token it is or was. Reads no file, so it may name a partner that was withdrawn. */
+  Optional<String> name(String token) {
+    return Optional.ofNullable(sessions.get(token)).map(Session::partner);
   }
 
   /**

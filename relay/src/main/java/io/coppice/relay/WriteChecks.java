@@ -1,5 +1,6 @@
 package io.coppice.relay;
 
+import io.coppice.relay.Allowances.Writer;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -19,6 +20,7 @@ import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import java.time.Duration;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -55,7 +57,7 @@ final class WriteChecks {
 
   private final Log log;
   private final ToIntFunction<Topic> partitions;
-  private Map<String, RunDefinition> runs = Map.of();
+  private volatile Map<String, RunDefinition> runs = Map.of();
   private long refreshed = System.nanoTime() - REFRESH_NANOS;
 
   WriteChecks(Log log, ToIntFunction<Topic> partitions) {
@@ -66,16 +68,23 @@ final class WriteChecks {
   /**
    * Checks a transaction.
    *
+   * @return what it counts for the {@link Allowances} of its writers
    * @throws Refusal if the partner may not write one of its records
    */
-  void check(Partner partner, List<Written> records) {
+  Map<Writer, Long> check(Partner partner, List<Written> records) {
     if (records.isEmpty()) {
       throw Refusal.of(422, "A transaction needs a record.");
     }
-    records.forEach(record -> check(partner, record));
+    Map<Writer, Long> bytes = new HashMap<>();
+    for (Written record : records) {
+      bytes.merge(
+          check(partner, record), record.value().length + Allowances.RECORD_BYTES, Long::sum);
+    }
+    // The operator's evaluator may have to catch up with all rounds of a finished run.
+    return partner.name().equals(Partners.EVALUATOR) ? Map.of() : bytes;
   }
 
-  private void check(Partner partner, Written record) {
+  private Writer check(Partner partner, Written record) {
     Topic topic = record.place().topic();
     if (!TOPICS.contains(topic)) {
       throw Refusal.of(422, "Partners do not write topic %s.", topic.suffix());
@@ -104,6 +113,7 @@ final class WriteChecks {
     if (!sender.isSigned()) {
       throw Refusal.of(422, "A record for %s is not signed.", record.place());
     }
+    return Writer.of(run, sender.agent());
   }
 
   private Sender sender(Written record) {
@@ -168,7 +178,7 @@ final class WriteChecks {
   }
 
   /** Whether any run can need a transaction of this size. */
-  synchronized boolean isUseful(long bytes) {
+  boolean isUseful(long bytes) {
     if (bytes > mostBytes()) {
       refresh();
     }
@@ -183,7 +193,7 @@ final class WriteChecks {
             .orElse(0);
   }
 
-  private synchronized RunDefinition run(String id) {
+  private RunDefinition run(String id) {
     boolean isSure = runs.containsKey(id) || refresh();
     RunDefinition run = runs.get(id);
     if (run == null) {
@@ -192,8 +202,8 @@ final class WriteChecks {
     return run;
   }
 
-  /** Returns whether it was time to. */
-  private boolean refresh() {
+  /** Returns whether it was time to. Writes for known runs do not wait for it. */
+  private synchronized boolean refresh() {
     boolean isDue = System.nanoTime() - refreshed >= REFRESH_NANOS;
     if (isDue) {
       runs = log.runs().stream().collect(Collectors.toMap(RunDefinition::id, run -> run));

@@ -1,6 +1,7 @@
 package io.coppice.relay;
 
 import io.coppice.relay.Partners.Partner;
+import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
@@ -8,6 +9,7 @@ import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.Wire;
 import io.coppice.run.relay.Wire.Written;
+import io.coppice.schemas.Topic;
 import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.Counter;
 import java.io.ByteArrayOutputStream;
@@ -61,10 +63,9 @@ final class Writes implements AutoCloseable {
   }
 
   /**
-   * @param isRepeated whether a relay may have written it before it was restarted
    * @param done gets the timestamp of the last record
    */
-  private record Commit(List<Written> records, boolean isRepeated, CompletableFuture<Long> done) {
+  private record Commit(List<Written> records, CompletableFuture<Long> done) {
     long bytes() {
       return records.stream().mapToLong(record -> record.value().length).sum();
     }
@@ -73,6 +74,8 @@ final class Writes implements AutoCloseable {
   private final Transport kafka;
   private final String transactionalId;
   private final WriteChecks checks;
+  private final Allowances allowances;
+  private final Reads reads;
   private final Map<Id, Upload> uploads = new HashMap<>();
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
   private final Supervised<Writer> writer;
@@ -88,11 +91,17 @@ final class Writes implements AutoCloseable {
   /**
    * @param transactionalId must be the same after a restart, and another one for each relay
    */
-  Writes(Transport kafka, String transactionalId, WriteChecks checks, Counter failures) {
-    this.kafka = kafka;
+  Writes(Log log, String transactionalId, Reads reads, Allowances allowances, Counter failures) {
+    this.kafka = Transport.of(log.cluster());
     this.transactionalId = transactionalId;
-    this.checks = checks;
+    this.checks = new WriteChecks(log, reads::partitions);
+    this.allowances = allowances;
+    this.reads = reads;
     this.writer = new Supervised<>("relay-writer", () -> null, Writer::new, failures);
+  }
+
+  /** Fences an earlier relay with the same id. */
+  void start() {
     writer.start();
   }
 
@@ -101,20 +110,28 @@ final class Writes implements AutoCloseable {
   }
 
   /** Keeps a part until the commit. */
-  synchronized void upload(Partner partner, String id, int part, byte[] body) {
+  void upload(Partner partner, String id, int part, byte[] body) {
+    // The check may read the log, so it must not hold the lock of all partners.
+    if (!checks.isUseful(keep(partner, id, part, body))) {
+      synchronized (this) {
+        uploads.remove(new Id(partner.name(), id));
+      }
+      throw Refusal.of(413, "No run needs updates that are so large.");
+    }
+  }
+
+  /** Returns the bytes of all parts. */
+  private synchronized long keep(Partner partner, String id, int part, byte[] body) {
     forgetSilent();
     Upload upload = uploads.computeIfAbsent(new Id(partner.name(), id), i -> new Upload());
     upload.touched = System.nanoTime();
-    if (!checks.isUseful(upload.bytes() + body.length)) {
-      uploads.remove(new Id(partner.name(), id));
-      throw Refusal.of(413, "No run needs updates that are so large.");
-    }
     long others = uploads.keySet().stream().filter(i -> i.partner().equals(partner.name())).count();
     if (others > MOST_UPLOADS) {
       uploads.remove(new Id(partner.name(), id));
       throw Refusal.of(429, "Partner %s has %d unfinished uploads.", partner.name(), MOST_UPLOADS);
     }
     upload.parts.put(part, body);
+    return upload.bytes();
   }
 
   private void forgetSilent() {
@@ -155,16 +172,27 @@ final class Writes implements AutoCloseable {
       return before;
     }
     List<Written> records = Wire.written(all);
-    checks.check(partner, records);
-    Commit commit = new Commit(records, isRepeated, new CompletableFuture<>());
+    Map<Allowances.Writer, Long> bytes = checks.check(partner, records);
+    Commit commit = new Commit(records, new CompletableFuture<>());
     synchronized (this) {
-      before = commits.putIfAbsent(id, commit.done()); // the client may have asked twice at once
+      before = commits.get(id); // the client may have asked twice at once
+      if (before != null) {
+        return before;
+      }
+      allowances.take(bytes);
+      commits.put(id, commit.done());
       uploads.remove(id);
     }
-    if (before != null) {
-      return before;
+    commit
+        .done()
+        .whenComplete((_, failure) -> allowances.giveBack(failure == null ? Map.of() : bytes));
+    try {
+      Optional<Entry> found = isRepeated ? find(partner, records) : Optional.empty();
+      found.ifPresentOrElse(
+          entry -> commit.done().complete(entry.timestamp()), () -> waiting.add(commit));
+    } catch (ExecutionException | InterruptedException | RuntimeException e) {
+      commit.done().completeExceptionally(e);
     }
-    waiting.add(commit);
     return commit.done();
   }
 
@@ -215,20 +243,12 @@ final class Writes implements AutoCloseable {
 
     private void write(RecordSink sink, List<Commit> batch) {
       try {
-        for (Commit commit : batch) {
-          if (commit.isRepeated()) {
-            find(commit.records().getLast()).ifPresent(e -> commit.done().complete(e.timestamp()));
-          }
-        }
-        List<Commit> fresh = batch.stream().filter(commit -> !commit.done().isDone()).toList();
-        if (!fresh.isEmpty()) {
-          sink.begin();
-          fresh.stream()
-              .flatMap(commit -> commit.records().stream())
-              .forEach(record -> sink.send(record.place(), record.key(), record.value()));
-          long timestamp = sink.commit();
-          fresh.forEach(commit -> commit.done().complete(timestamp));
-        }
+        sink.begin();
+        batch.stream()
+            .flatMap(commit -> commit.records().stream())
+            .forEach(record -> sink.send(record.place(), record.key(), record.value()));
+        long timestamp = sink.commit();
+        batch.forEach(commit -> commit.done().complete(timestamp));
       } catch (RuntimeException e) {
         batch.forEach(commit -> commit.done().completeExceptionally(e));
         throw e;
@@ -236,24 +256,29 @@ final class Writes implements AutoCloseable {
     }
   }
 
-  /** Finds a record that was written before the relay was restarted. */
-  private Optional<Entry> find(Written record) {
-    try (RecordSource source = kafka.source()) {
-      List<Place> place = List.of(record.place());
-      Map<Place, Long> next =
-          source.offsets(place, System.currentTimeMillis() - REPEATS.toMillis());
-      Map<Place, Long> end = source.offsets(place, RecordSource.END);
-      while (next.get(record.place()) < end.get(record.place())) {
-        RecordSource.Fetched fetched = source.fetch(next, POLL);
-        for (Entry entry : fetched.entries()) {
-          if (record.key().equals(entry.key()) && Arrays.equals(record.value(), entry.value())) {
-            return Optional.of(entry);
-          }
+  /** Finds a transaction that was written before the relay or its writer started over. */
+  private Optional<Entry> find(Partner partner, List<Written> records)
+      throws ExecutionException, InterruptedException {
+    Commit nothing = new Commit(List.of(), new CompletableFuture<>());
+    waiting.add(nothing);
+    nothing.done().get(); // now the writer has ended what an earlier one left open
+    // The last record of a join is the same every time.
+    Written record =
+        records.getFirst().place().topic() == Topic.AGENTS ? records.getFirst() : records.getLast();
+    List<Place> place = List.of(record.place());
+    Map<Place, Long> next =
+        reads.offsets(partner, place, System.currentTimeMillis() - REPEATS.toMillis());
+    Map<Place, Long> end = reads.offsets(partner, place, RecordSource.END);
+    while (next.get(record.place()) < end.get(record.place())) {
+      RecordSource.Fetched fetched = reads.fetch(partner, next, POLL);
+      for (Entry entry : fetched.entries()) {
+        if (record.key().equals(entry.key()) && Arrays.equals(record.value(), entry.value())) {
+          return Optional.of(entry);
         }
-        next = fetched.next();
       }
-      return Optional.empty();
+      next = fetched.next();
     }
+    return Optional.empty();
   }
 
   @Override

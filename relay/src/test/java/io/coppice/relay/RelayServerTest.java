@@ -1,54 +1,77 @@
 package io.coppice.relay;
 
+import static io.coppice.relay.Line.request;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
+import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.Commits;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayClient;
+import io.coppice.run.relay.Wire;
 import io.coppice.run.relay.Wire.Written;
 import io.coppice.schemas.AgentJoined;
+import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.SchemaRegistry;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.service.ClusterOptions;
 import io.coppice.testing.Definitions;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
+import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -142,18 +165,19 @@ class RelayServerTest {
       assertThat(reader.hasReachedEnd()).isTrue();
       assertThat(reader.poll(Duration.ofMillis(50))).isEmpty();
       writer.begin();
-      for (int round = 0; round < 20_000; round++) { // more than one part
+      for (int round = 0; round < 100; round++) {
         sendRound(writer, log, "reader", round);
       }
+      writer.sendMetric(log.serdes(), new AgentPresent("reader", "x".repeat(Wire.PART_BYTES)));
       writer.commit();
       int read = 0;
-      while (read < 20_000) {
+      while (read < 101) {
         read += reader.poll(Duration.ofSeconds(1)).size();
       }
-      assertThat(read).isEqualTo(20_000);
+      assertThat(read).isEqualTo(101);
     }
-    assertThat(roundsOf(log, "reader")).hasSize(20_000).isSorted();
-    assertThat(roundsOf(kafka, "reader")).hasSize(20_000);
+    assertThat(roundsOf(log, "reader")).hasSize(100).isSorted();
+    assertThat(roundsOf(kafka, "reader")).hasSize(100);
   }
 
   @Test
@@ -274,19 +298,31 @@ class RelayServerTest {
         .hasMessageStartingWith("The login of partner invited is not signed with the key");
   }
 
+  private static byte[] proof(Membership member) {
+    String challenge =
+        new String(
+            new RelayClient(member).askAsStranger("GET", "/v1/challenge", new byte[0]), UTF_8);
+    byte[] signature =
+        Signatures.sign(
+                Membership.login(member.address(), member.partner(), challenge),
+                KeyFile.read(member.keyFile()).getPrivate())
+            .array();
+    return String.join(
+            "\n", member.partner(), challenge, Base64.getEncoder().encodeToString(signature))
+        .getBytes(UTF_8);
+  }
+
+  /** The header of a partner's requests. */
+  private static String login(Membership member) {
+    byte[] token = new RelayClient(member).askAsStranger("POST", "/v1/login", proof(member));
+    return "Authorization: Bearer " + new String(token, UTF_8);
+  }
+
   @Test
   void loginCannotBeReplayed() throws Exception {
     Membership member = join("replayed");
     RelayClient stranger = new RelayClient(member);
-    String challenge = new String(stranger.askAsStranger("GET", "/v1/challenge", new byte[0]));
-    byte[] signature =
-        Signatures.sign(
-                Membership.login(member.address(), "replayed", challenge),
-                KeyFile.read(member.keyFile()).getPrivate())
-            .array();
-    byte[] proof =
-        ("replayed\n" + challenge + "\n" + Base64.getEncoder().encodeToString(signature))
-            .getBytes(UTF_8);
+    byte[] proof = proof(member);
     assertThat(stranger.askAsStranger("POST", "/v1/login", proof)).isNotEmpty();
     assertThatThrownBy(() -> stranger.askAsStranger("POST", "/v1/login", proof))
         .hasMessage("This login is too old, or was used before.");
@@ -306,14 +342,14 @@ class RelayServerTest {
   void partnerFindsSchemasButRegistersNone() throws Exception {
     ClusterConfig cluster = join("schemer").cluster();
     SchemaRegistry registry = Transport.of(cluster).registry();
-    Schema endless =
+    Schema foreign =
         SchemaBuilder.record("io.coppice.schemas.MetricEntry")
             .fields()
             .name("more")
-            .type(Schema.createArray(Schema.create(Schema.Type.NULL)))
+            .type(Schema.createArray(Schema.create(Schema.Type.INT)))
             .noDefault()
             .endRecord();
-    assertThatThrownBy(() -> registry.idOf(cluster.name(Topic.METRICS) + "-value", endless))
+    assertThatThrownBy(() -> registry.idOf(cluster.name(Topic.METRICS) + "-value", foreign))
         .hasMessageStartingWith("The operator's Coppice does not know your version");
     assertThat(registry.idOf(cluster.name(Topic.METRICS) + "-value", MetricEntry.SCHEMA$))
         .isPositive();
@@ -332,5 +368,295 @@ class RelayServerTest {
               })
           .hasMessage("No run needs updates that are so large.");
     }
+  }
+
+  /** One request on a new connection, from a new address. */
+  private static String ask(String request) throws Exception {
+    try (Line line = new Line(coalition, Line.newAddress())) {
+      return line.send(request).answer();
+    }
+  }
+
+  private static String commit(String login, Written... records) throws Exception {
+    String body = new String(Commits.body(records), ISO_8859_1);
+    return ask(request("POST /v1/writes/" + UUID.randomUUID() + "?parts=1", body, login));
+  }
+
+  @Test
+  void oddRequestsGetASentenceAndLeaveNoTextInTheLog() throws Exception {
+    String login = login(join("odd"));
+    String unknown = "400 This is a Coppice relay";
+    String evil = "EVIL".repeat(5_000);
+    String chunked = "POST /v1/login HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+    Map<String, String> answers = new LinkedHashMap<>();
+    answers.put("POST /v1/login HTTP/1.1\r\nX: " + evil, unknown);
+    answers.put("POST /v1/login HTTP/1.1\r\n" + "EVIL: a\r\n".repeat(1_500), unknown);
+    answers.put(request("POST /v1/login?" + evil, "\0\nx\ny"), unknown);
+    answers.put(request("GET /v1/log?EVIL=%zz", ""), unknown);
+    answers.put(request("GET /v1/../EVIL\u001b[2J", ""), unknown);
+    answers.put(request("GET /api/runs", ""), unknown);
+    answers.put(request("EVIL /v1/log", ""), unknown);
+    answers.put("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", unknown);
+    answers.put(request("POST /v1/login", "", "Content-Length: EVIL"), unknown);
+    answers.put(chunked + "EVIL\r\n", unknown);
+    answers.put(
+        chunked + "1\r\na\r\n".repeat(5_000) + "0\r\n\r\n", "413 A request must have at most 4096");
+    answers.put(request("POST /v1/login", evil), "413 A request must have at most 4096 bytes.");
+    answers.put(request("POST /v1/login", "EVIL\0\nx\ny"), "403 Partner EVIL\0 has not joined.");
+    answers.put(request("POST /v1/login", "odd\nx\nEVIL!"), "400 A signature must be in base64.");
+    answers.put(request("POST /v1/login", "odd\nx\nEVIL"), "403 The login of partner odd is not");
+    answers.put(request("POST /v1/login", "EVIL", "Content-Encoding: gzip"), "400 A login needs");
+    answers.put(
+        request("POST /v1/login", "EVIL=%", "Content-Type: multipart/form-data"),
+        "400 A login needs");
+    answers.put(request("POST /v1/partners", "EVIL EVIL\nEVIL"), "422 This is not the line");
+    answers.put(
+        request("GET /v1/log", "", "Upgrade: websocket", "Connection: upgrade", "Accept: ;EVIL"),
+        "403 Log in first.");
+    answers.put(request("PUT /v1/writes/a/0", evil.repeat(40)), "403 Log in first.");
+    answers.put(request("PUT /v1/writes/a/0", evil.repeat(50), login), "413 A request must have");
+    answers.put(request("GET /v1/EVIL", "", login), "404 A relay has no 'GET EVIL'.");
+    answers.put(
+        request("GET /v1/offsets?at=rounds-4294967295&since=0", "", login), "422 The log has no");
+    answers.put(
+        request("GET /v1/records?from=updates-0@-1&wait=0", "", login),
+        "400 '-1' must be a number");
+    answers.put(request("GET /v1/records?from=updates-0@999999&wait=0", "", login), "200 ");
+    answers.put(request("POST /v1/schemas/metrics", "\"EVIL\"", login), "422 This is not a schema");
+    answers.put(
+        request("POST /v1/schemas/metrics", "[".repeat(60_000), login), "422 This is not a schema");
+    answers.put(
+        request("GET /v1/records?from=masks-0@9&wait=20", "", login).repeat(2), Line.CLOSED);
+
+    Schema endless = Schema.create(Schema.Type.INT);
+    for (int depth = 0; depth < 41; depth++) {
+      endless =
+          SchemaBuilder.record("r" + depth)
+              .fields()
+              .name("a")
+              .type(endless)
+              .noDefault()
+              .name("b")
+              .type(endless)
+              .noDefault()
+              .endRecord();
+    }
+    answers.put(
+        request("POST /v1/schemas/metrics", endless.toString(), login), "422 This is not a schema");
+    byte[] claims =
+        kafka.serdes().metrics.serialize(kafka.cluster().name(Topic.METRICS), metric("odd", 0));
+    ByteBuffer.wrap(claims).put(5, HexFormat.of().parseHex("808080800f")); // a text of 2 GB
+    byte[] body = Commits.body(new Written(new Place(Topic.METRICS, 0), run.id(), claims));
+    answers.put(
+        request("POST /v1/writes/a?parts=1", new String(body, ISO_8859_1), login),
+        "422 A record for metrics-0 is not a readable");
+    // A fault of the relay, whose message would quote a text.
+    Path damaged = Files.writeString(coalition.directory().resolve("partners/damaged"), "EVIL!");
+    answers.put(request("POST /v1/login", "damaged\nx\ny"), "503 The relay has a problem");
+
+    ListAppender<ILoggingEvent> lines = new ListAppender<>();
+    Logger root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
+    lines.start();
+    root.addAppender(lines);
+    try (Socket plain = Line.plain(coalition, Line.newAddress());
+        AutoCloseableSoftAssertions softly = new AutoCloseableSoftAssertions()) {
+      plain.getOutputStream().write(request("GET /EVIL", "").getBytes(UTF_8)); // without TLS
+      assertThat(new String(plain.getInputStream().readAllBytes(), ISO_8859_1))
+          .doesNotContain("HTTP");
+      for (var odd : answers.entrySet()) {
+        softly.assertThat(ask(odd.getKey())).as("%.60s", odd.getKey()).startsWith(odd.getValue());
+      }
+    } finally {
+      root.detachAppender(lines);
+      Files.delete(damaged);
+    }
+    assertThat(lines.list)
+        .filteredOn(line -> line.getLoggerName().startsWith("io."))
+        .singleElement()
+        .matches(line -> line.getThrowableProxy() == null)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .asString()
+        .startsWith("a request failed with java.lang.IllegalArgumentException")
+        .doesNotContain("EVIL");
+  }
+
+  @Test
+  void addressWithMostConnectionsLosesOneFirst() throws Exception {
+    String login = login(join("neighbour"));
+    String attacker = Line.newAddress();
+    List<Socket> silent = new ArrayList<>();
+    try (Line newcomer = new Line(coalition, Line.newAddress());
+        Line neighbour = new Line(coalition, attacker);
+        Line first = new Line(coalition, attacker).send("POST /v1/login HTTP/1.1\r\nX: y")) {
+      assertThat(neighbour.send(request("GET /v1/log", "", login)).answer()).startsWith("200");
+      // A single address would not get so many connections at once.
+      while (silent.size() < Gate.MOST_CONNECTIONS) {
+        silent.add(Line.plain(coalition, silent.size() < 20 ? attacker : Line.newAddress()));
+      }
+      assertThat(first.answer()).isEqualTo(Line.CLOSED);
+      assertThat(newcomer.send(request("GET /v1/challenge", "")).answer()).startsWith("200");
+      assertThat(neighbour.send(request("GET /v1/log", "", login)).answer()).startsWith("200");
+    } finally {
+      for (Socket socket : silent) {
+        socket.close();
+      }
+    }
+  }
+
+  /** If each of them kept one of the few readers, the other partner would wait for 50 s. */
+  @Test
+  void nobodyWaitsForTheRequestsOfAnotherPartner() throws Exception {
+    String blocker = login(join("blocker"));
+    String other = login(join("patient"));
+    List<Line> lines = new ArrayList<>();
+    while (lines.size() < 100) {
+      lines.add(new Line(coalition, Line.newAddress()));
+    }
+    lines.forEach(
+        line -> line.send(request("GET /v1/records?from=updates-0@0&wait=20", "", blocker)));
+    assertThat(lines.getFirst().answer()).startsWith("200");
+    assertThat(ask(request("GET /v1/offsets?at=masks-0&since=0", "", other)))
+        .isEqualTo("200 masks-0@0");
+    for (Line line : lines) {
+      line.close();
+    }
+  }
+
+  private static void append(Place place, String key, byte[] value) {
+    try (RecordSink sink = Transport.of(kafka.cluster()).sink("operator", Optional.empty())) {
+      sink.begin();
+      sink.send(place, key, value);
+      sink.commit();
+    }
+  }
+
+  @Test
+  void answersThatNobodyReadsCannotFillTheMemory() throws Exception {
+    append(new Place(Topic.REJECTS, 0), "large", new byte[15 << 20]);
+    String path = "GET /v1/records?from=rejects-0@0&wait=20";
+    String hoarder = request(path, "", login(join("hoarder")));
+    try (Line first = new Line(coalition, Line.newAddress());
+        Line second = new Line(coalition, Line.newAddress())) {
+      assertThat(first.send(hoarder).status()).isEqualTo("200");
+      assertThat(second.send(hoarder).status()).isEqualTo("200");
+      assertThat(ask(hoarder)).isEqualTo("429 Read the answers to your other requests first.");
+      try (Line other = new Line(coalition, Line.newAddress())) {
+        assertThat(other.send(request(path, "", login(join("modest")))).status()).isEqualTo("200");
+      }
+    }
+  }
+
+  private static Written shard(String agent, int round, int bytes) {
+    UpdateShard shard =
+        new UpdateShard(
+            run.id(),
+            round,
+            agent,
+            ByteBuffer.allocate(32),
+            0,
+            ShardKind.DELTA,
+            1,
+            2,
+            0,
+            1L,
+            TensorEncoding.FLOAT32,
+            bytes / 4,
+            ByteBuffer.allocate(bytes));
+    return new Written(
+        new Place(Topic.UPDATES, 1),
+        LogKeys.shard(run.id(), ShardKind.DELTA, 1),
+        kafka.serdes().updates.serialize(kafka.cluster().name(Topic.UPDATES), shard));
+  }
+
+  @Test
+  void partnerWritesOnlyAFewUpdatesUntilARoundCloses() throws Exception {
+    String login = login(join("flooder"));
+    String full = "429 flooder may write [0-9]+ bytes to run open-run until its next round closes.";
+    long most = Allowances.Writer.of(run, "flooder").most();
+    assertThat(most).isLessThan((1 << 20) + 7L * Long.BYTES * run.layout().size());
+    for (int update = 0; update < most / 801_200; update++) {
+      assertThat(commit(login, shard("flooder", 999, 800_000))).startsWith("200");
+    }
+    for (int round : new int[] {999, 0, -1}) {
+      assertThat(commit(login, shard("flooder", round, 800_000))).matches(full);
+    }
+    Written[] small = Collections.nCopies(2_000, shard("flooder", 0, 4)).toArray(Written[]::new);
+    assertThat(commit(login, small)).matches(full);
+    assertThat(commit(login(join("diligent")), shard("diligent", 0, 800_000))).startsWith("200");
+
+    RoundClosed closed =
+        RoundClosed.newBuilder()
+            .setRound(0)
+            .setMaskVersion(0)
+            .setImportance(false)
+            .setReason(CloseReason.values()[0])
+            .setContributors(List.of())
+            .setDeltaShards(1)
+            .setImportanceShards(0)
+            .setEncoding(TensorEncoding.FLOAT32)
+            .setClosedAt(Instant.now())
+            .setPreviousDigest(ByteBuffer.allocate(0))
+            .setDigest(ByteBuffer.allocate(0))
+            .build();
+    Place ledger = new Place(Topic.ROUNDS, 0);
+    append(
+        ledger,
+        run.id(),
+        kafka
+            .serdes()
+            .rounds
+            .serialize(kafka.cluster().name(Topic.ROUNDS), new LedgerEntry(run.id(), closed)));
+    ask(request("GET /v1/records?from=" + ledger + "@0&wait=20", "", login));
+    assertThat(commit(login, shard("flooder", 1, 800_000))).startsWith("200");
+  }
+
+  @Test
+  void repeatedJoinIsNotTakenForAnEarlierOne() throws Exception {
+    String login = login(join("returner"));
+    Place agents = new Place(Topic.AGENTS, 0);
+    MetricEntry present = new MetricEntry(run.id(), new AgentPresent("returner", "1"));
+    for (int time = 0; time < 2; time++) {
+      AgentJoined joined =
+          AgentJoined.newBuilder()
+              .setRunId(run.id())
+              .setAgentId("returner")
+              .setJoinedAt(Instant.ofEpochMilli(time))
+              .setSampleCount(1)
+              .setMaxWeight(1)
+              .setPublicKey(ByteBuffer.allocate(1))
+              .build();
+      byte[] body =
+          Commits.body(
+              new Written(
+                  agents,
+                  LogKeys.agent(run.id(), "returner"),
+                  kafka.serdes().agents.serialize(kafka.cluster().name(Topic.AGENTS), joined)),
+              new Written(
+                  new Place(Topic.METRICS, 0),
+                  run.id(),
+                  kafka.serdes().metrics.serialize(kafka.cluster().name(Topic.METRICS), present)));
+      String path = "POST /v1/writes/join-" + time + "?parts=1";
+      ask(
+          request(
+              path, new String(body, ISO_8859_1), login, RelayClient.REPEATED_HEADER + ": true"));
+    }
+    List<LogReader.Entry> joins = new ArrayList<>();
+    kafka.read(run, Topic.AGENTS, run.since(), joins::add);
+    assertThat(joins).hasSize(2);
+  }
+
+  @Test
+  void secondRelayOnThePortGetsASentence() {
+    assertThatThrownBy(RelayServerTest::start)
+        .hasMessageMatching(
+            "Port \\d+ of .* cannot be opened for partners: Address already in use.");
+  }
+
+  @Test
+  void loginsOfAPartnerShareAToken() throws Exception {
+    Membership member = join("restless");
+    // An hour may end between two of them.
+    assertThat(new HashSet<>(List.of(login(member), login(member), login(member))))
+        .hasSizeLessThan(3);
   }
 }

@@ -56,7 +56,7 @@ public record ClusterConfig(
     settings.put("allow.auto.create.topics", false);
     settings.put("max.partition.fetch.bytes", Topic.MAX_RECORD_BYTES);
     settings.put("fetch.max.bytes", 2 * Topic.MAX_RECORD_BYTES);
-    settings.put("fetch.max.wait.ms", 100);
+    settings.putIfAbsent("fetch.max.wait.ms", 100);
     return settings;
   }
 

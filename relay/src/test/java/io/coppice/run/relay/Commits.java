@@ -22,11 +22,18 @@ public final class Commits {
    */
   public static long send(ClusterConfig relay, String id, Written record, boolean isRepeated)
       throws IOException {
-    ByteArrayOutputStream body = new ByteArrayOutputStream();
-    Wire.write(record, body);
     String path = "/v1/writes/" + id + "?parts=1";
-    Request request = new Request("POST", path, body.toByteArray(), Duration.ZERO, isRepeated);
+    Request request = new Request("POST", path, body(record), Duration.ZERO, isRepeated);
     return Long.parseLong(new String(RelayTransport.of(relay).client().ask(request), UTF_8));
+  }
+
+  /** The body of a transaction. */
+  public static byte[] body(Written... records) throws IOException {
+    ByteArrayOutputStream body = new ByteArrayOutputStream();
+    for (Written record : records) {
+      Wire.write(record, body);
+    }
+    return body.toByteArray();
   }
 
   /** Asks for something that Java's client never needs. */

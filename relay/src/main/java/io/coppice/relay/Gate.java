@@ -1,0 +1,367 @@
+package io.coppice.relay;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Comparator.comparingInt;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import io.coppice.run.relay.RelayClient;
+import io.micronaut.http.server.netty.NettyServerCustomizer;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
+import io.netty.handler.codec.http.DefaultFullHttpRequest;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.FullHttpRequest;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.util.AttributeKey;
+import io.netty.util.ReferenceCountUtil;
+import java.io.ByteArrayOutputStream;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import org.apache.kafka.common.cache.LRUCache;
+
+/**
+ * Gives each client its share of the relay's connections, memory and time. A client is a partner,
+ * or an address until it shows a token. Micronaut gets only whole, well-formed requests.
+ */
+/*
+ * Netty limits a single request. Nothing there limits what one client takes with many.
+ *
+ * Time is a leaky bucket: all that a client does moves its "due" time on, and its next read or
+ * request waits until then. So a flood slows down nobody but its sender. Closing a connection is
+ * always safe, because clients repeat every request.
+ */
+final class Gate implements NettyServerCustomizer {
+
+  static final AttributeKey<Connection> CONNECTION = AttributeKey.valueOf("coppice-connection");
+
+  /** Of each partner, and of all strangers together. */
+  static final int MOST_CONNECTIONS = 500;
+
+  /** Of a client's requests and answers that are on their way. */
+  private static final long MOST_BYTES = 16 << 20;
+
+  // Prices, in nanoseconds of one core. They are several times what the work takes.
+  private static final long HANDSHAKE = 80_000_000;
+  private static final long SIGNATURE = 40_000_000;
+  private static final long TURN = 20_000_000;
+  private static final long BYTE = 50;
+  private static final int CORES = Runtime.getRuntime().availableProcessors();
+
+  /** TLS and HTTP have too many ways to waste time for a price each, so reads are measured. */
+  private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
+
+  /** How far a client may be ahead of its share without waiting, and behind it at all. */
+  private static final long SLACK = Duration.ofSeconds(3).toNanos();
+
+  private static final Pattern REQUEST =
+      Pattern.compile(
+          "(GET|PUT|POST) /v1(/[\\w-]{1,64}){1,3}(\\?(?:[\\w=&,@-]|%\\p{XDigit}{2})*+)?");
+
+  /** Micronaut would act on others: it would unpack bodies, or parse them as forms. */
+  private static final List<String> HEADERS =
+      List.of("Authorization", "Connection", RelayClient.REPEATED_HEADER);
+
+  private static final String MALFORMED =
+      "This is a Coppice relay: it takes requests of partners, with at most 8 kB of headers.";
+
+  private static final class Client {
+    private final Set<Connection> pool;
+    private int connections;
+    private long bytes;
+    private volatile long due = System.nanoTime() - SLACK;
+
+    Client(Set<Connection> pool) {
+      this.pool = pool;
+    }
+
+    boolean isTooFarBehind() {
+      return due - System.nanoTime() > SLACK;
+    }
+  }
+
+  private final Sessions sessions;
+  private final Optional<SSLContext> tls;
+  private final LRUCache<String, Client> clients = new LRUCache<>(20_000);
+
+  /** The least recently used first, as in the pools of partners. */
+  private final Set<Connection> strangers = new LinkedHashSet<>();
+
+  Gate(Sessions sessions, Optional<SSLContext> tls) {
+    this.sessions = sessions;
+    this.tls = tls;
+  }
+
+  @Override
+  public NettyServerCustomizer specializeForChannel(Channel channel, ChannelRole role) {
+    if (role == ChannelRole.CONNECTION) {
+      return new Connection(channel);
+    }
+    channel
+        .pipeline()
+        .addLast(
+            new ChannelInboundHandlerAdapter() {
+              @Override
+              public void channelRead(ChannelHandlerContext context, Object accepted) {
+                if (tls.isPresent() && address((Channel) accepted).isTooFarBehind()) {
+                  ((Channel) accepted).unsafe().closeForcibly(); // before it costs anything
+                } else {
+                  context.fireChannelRead(accepted);
+                }
+              }
+            });
+    return this;
+  }
+
+  /** With IPv6, everybody has a network of 2^64 addresses. */
+  private Client address(Channel channel) {
+    byte[] ip = ((InetSocketAddress) channel.remoteAddress()).getAddress().getAddress();
+    return client("@" + HexFormat.of().formatHex(ip, 0, Math.min(8, ip.length)), strangers);
+  }
+
+  private synchronized Client client(String name, Set<Connection> pool) {
+    if (clients.get(name) == null) {
+      clients.put(name, new Client(pool));
+    }
+    return clients.get(name);
+  }
+
+  /** Carries one request at a time. */
+  final class Connection extends ChannelDuplexHandler implements NettyServerCustomizer {
+
+    private final Channel channel;
+    private final Client address;
+    private Client client;
+    private volatile long due = System.nanoTime();
+
+    /** What its address has paid for it. */
+    private long paid;
+
+    private long bytes;
+
+    /** Null between requests. */
+    private HttpRequest head;
+
+    private ByteArrayOutputStream body;
+
+    private Connection(Channel channel) {
+      this.channel = channel;
+      address = address(channel);
+      moveTo(address);
+      channel.attr(CONNECTION).set(this);
+      channel.closeFuture().addListener(_ -> leave());
+      // A proxy that speaks TLS shares its connections among clients, so they must not wait.
+      if (tls.isPresent()) {
+        SSLEngine engine = tls.get().createSSLEngine();
+        engine.setUseClientMode(false);
+        channel.pipeline().addFirst(new Brake(), new SslHandler(engine));
+        pay(HANDSHAKE);
+      }
+    }
+
+    private final class Brake extends ChannelDuplexHandler {
+      @Override
+      public void read(ChannelHandlerContext context) {
+        whenDue(context::read);
+      }
+
+      @Override
+      public void channelRead(ChannelHandlerContext context, Object encrypted) {
+        long start = THREADS.getCurrentThreadCpuTime();
+        context.fireChannelRead(encrypted);
+        // The first reads after a start load classes, which is not the client's fault.
+        pay(Math.min(5 * (THREADS.getCurrentThreadCpuTime() - start), SLACK / 10));
+      }
+    }
+
+    @Override
+    public void onInitialPipelineBuilt() {
+      channel.pipeline().addAfter("http-server-codec", "gate", this);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) {
+      HttpObject part = (HttpObject) message;
+      try {
+        if (!channel.isOpen() || (part instanceof HttpRequest ? head != null : body == null)) {
+          context.close(); // no partner sends a request before it has the last answer
+        } else if (part.decoderResult().isFailure()
+            || (part instanceof HttpRequest next && !begin(next))) {
+          refuse(context);
+        } else if (part instanceof HttpContent content) {
+          add(context, content);
+        }
+      } finally {
+        ReferenceCountUtil.release(part);
+      }
+    }
+
+    /** Returns whether a relay knows such requests. */
+    private boolean begin(HttpRequest request) {
+      head = request;
+      body = new ByteArrayOutputStream();
+      boolean wasStranger = client == address;
+      String forwarded =
+          tls.isEmpty() ? String.join(",", head.headers().getAll("X-Forwarded-For")) : "";
+      String last = forwarded.substring(forwarded.lastIndexOf(',') + 1);
+      moveTo(
+          sessions
+              .name(Request.token(head.headers().get("Authorization")))
+              .map(name -> client(name, new LinkedHashSet<>()))
+              .orElseGet(
+                  () -> last.isEmpty() ? address : client("@" + last.hashCode(), strangers)));
+      if (client.isTooFarBehind()) {
+        channel.close();
+      } else if (client.pool == strangers) {
+        pay(head.method() == HttpMethod.POST ? SIGNATURE : TURN);
+      } else {
+        if (wasStranger) {
+          // Partners may share an address, and some open a connection for each request.
+          synchronized (Gate.this) {
+            address.due -= paid;
+            paid = 0;
+          }
+        }
+        pay(wasStranger ? 2 * TURN : TURN);
+      }
+      return REQUEST.matcher(head.method() + " " + head.uri()).matches();
+    }
+
+    /** Keeps one byte more than is allowed, so {@link Request} can refuse it with a sentence. */
+    private void add(ChannelHandlerContext context, HttpContent content) {
+      int most = client.pool == strangers ? Request.STRANGERS_BODY : Request.LARGEST_BODY;
+      int length = Math.min(content.content().readableBytes(), most + 1 - body.size());
+      if (length > 0 && !hold(length)) {
+        context.close();
+        return;
+      }
+      body.writeBytes(
+          ByteBufUtil.getBytes(content.content(), content.content().readerIndex(), length));
+      if (content instanceof LastHttpContent) {
+        FullHttpRequest whole =
+            new DefaultFullHttpRequest(
+                head.protocolVersion(),
+                head.method(),
+                head.uri(),
+                Unpooled.wrappedBuffer(body.toByteArray()));
+        HEADERS.forEach(name -> whole.headers().add(name, head.headers().getAll(name)));
+        HttpUtil.setContentLength(whole, body.size());
+        body = null;
+        whenDue(() -> context.fireChannelRead(whole).fireChannelReadComplete());
+      }
+    }
+
+    private void refuse(ChannelHandlerContext context) {
+      body = null;
+      var answer =
+          new DefaultFullHttpResponse(
+              HttpVersion.HTTP_1_1,
+              HttpResponseStatus.BAD_REQUEST,
+              Unpooled.copiedBuffer(MALFORMED, UTF_8));
+      HttpUtil.setContentLength(answer, MALFORMED.length());
+      HttpUtil.setKeepAlive(answer, false);
+      context.writeAndFlush(answer).addListener(ChannelFutureListener.CLOSE);
+    }
+
+    @Override
+    public void write(ChannelHandlerContext context, Object message, ChannelPromise promise) {
+      ChannelPromise sent = promise.unvoid();
+      context.write(
+          message, message instanceof LastHttpContent ? sent.addListener(_ -> end()) : sent);
+    }
+
+    /** The messages of TLS and HTTP quote what the client has sent, so they are not logged. */
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+      context.close();
+    }
+
+    private void whenDue(Runnable action) {
+      long wait = due - System.nanoTime();
+      if (wait > 0) {
+        channel.eventLoop().schedule(() -> whenDue(action), wait, NANOSECONDS);
+      } else if (channel.isOpen()) {
+        action.run();
+      }
+    }
+
+    private void pay(long nanos) {
+      synchronized (Gate.this) {
+        client.due = Math.max(client.due, System.nanoTime() - SLACK) + nanos / CORES;
+        due = client.due;
+        paid += client == address ? nanos / CORES : 0;
+      }
+    }
+
+    /** Reserves memory until the answer is sent. Returns false if the client has used its share. */
+    boolean hold(long more) {
+      synchronized (Gate.this) {
+        boolean fits =
+            client.bytes < MOST_BYTES && !client.isTooFarBehind() && client.pool.contains(this);
+        if (fits) {
+          client.bytes += more;
+          bytes += more;
+          pay(more * BYTE);
+        }
+        return fits;
+      }
+    }
+
+    private void end() {
+      synchronized (Gate.this) {
+        client.bytes -= bytes;
+        bytes = 0;
+        head = null;
+      }
+    }
+
+    private void leave() {
+      synchronized (Gate.this) {
+        client.bytes -= bytes;
+        bytes = 0;
+        client.connections -= client.pool.remove(this) ? 1 : 0;
+      }
+    }
+
+    /** In a full pool, the client with the most connections loses its oldest. */
+    private void moveTo(Client next) {
+      synchronized (Gate.this) {
+        if (client != null) {
+          leave();
+        }
+        client = next;
+        client.connections++;
+        client.pool.add(this);
+        if (client.pool.size() > MOST_CONNECTIONS) {
+          Connection oldest = Collections.max(client.pool, comparingInt(c -> c.client.connections));
+          oldest.leave();
+          oldest.channel.close();
+        }
+      }
+    }
+  }
+}
