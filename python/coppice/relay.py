@@ -118,7 +118,7 @@ class Relay:
             except urllib.error.HTTPError as e:
                 if e.code != 429 and e.code < 500:
                     raise self._refusal(e) from None
-                why = f"status {e.code}"
+                why = str(self._refusal(e)) if e.code == 429 else f"status {e.code}"
             except (OSError, http.client.HTTPException) as e:
                 self._fail_if_lasting(e)
                 why = str(getattr(e, "reason", e))

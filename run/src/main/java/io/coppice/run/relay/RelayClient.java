@@ -187,7 +187,8 @@ public final class RelayClient {
         if (answer.statusCode() != 429 && answer.statusCode() < 500) {
           return answer;
         }
-        why = "status " + answer.statusCode();
+        boolean explains = answer.statusCode() == 429 && answer.body() != null;
+        why = explains ? new String(answer.body(), UTF_8) : "status " + answer.statusCode();
       } catch (IOException e) {
         failIfLasting(e);
         failure = e;
