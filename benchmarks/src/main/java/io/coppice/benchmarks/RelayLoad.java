@@ -16,6 +16,7 @@ import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.RelayClient;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.RoundOpened;
@@ -255,6 +256,9 @@ public final class RelayLoad {
               directory.resolve("key.pem"),
               invitation.certificate(),
               Optional.empty());
+      if (agent == 0) { // waits until the relay listens, which redeeming does not
+        new RelayClient(member).askAsStranger("GET", "/v1/challenge", new byte[0]);
+      }
       invitation.redeem(member, Partners.agentOf(partner, key));
       ways.add(member.cluster());
     }
