@@ -138,8 +138,6 @@ class HostileFilesTest {
         .contains("ill\\u001b[31m\\u009b2J\\u001b]0;owned\\u0007");
   }
 
-
-
   @Test
   void modelThatClaimsMoreThanItHasIsRefused() throws IOException {
     Path file = directory.resolve("claims.onnx");

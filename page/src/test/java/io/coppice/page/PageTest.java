@@ -175,13 +175,14 @@ class PageTest {
       run.write(
           () -> {
             run.reject("agent-2", RejectReason.NON_FINITE, detail);
-run.weigh("agent-1", 1);
+            run.weigh("agent-1", 1);
             run.close(List.of("agent-0", "agent-1"));
           });
       assertThat(troubles).containsText("agent-2 was rejected in round 1. NON_FINITE: " + detail);
       assertThat(troubles).containsText("agent-3 has been silent since round 1");
-assertThat(troubles).containsText(Pattern.compile("agent-1 .*trained only \\d+ % of the steps of round 1"));
-assertThat(page.locator("img[src=x]")).hasCount(0);
+      assertThat(troubles)
+          .containsText(Pattern.compile("agent-1 .*trained only \\d+ % of the steps of round 1"));
+      assertThat(page.locator("img[src=x]")).hasCount(0);
     }
   }
 

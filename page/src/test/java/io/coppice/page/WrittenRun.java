@@ -1,7 +1,5 @@
 package io.coppice.page;
 
-import java.util.HashMap;
-import java.util.Map;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
@@ -28,7 +26,9 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 
 /**
@@ -42,7 +42,7 @@ final class WrittenRun implements AutoCloseable {
   private final Log log;
   private final RunDefinition run;
   private final RunState state;
-private final Map<String, Long> weights = new HashMap<>();
+  private final Map<String, Long> weights = new HashMap<>();
   private final TransactionalWriter writer;
   private final Random random = new Random(1);
   private MaskPublished mask;
@@ -121,7 +121,10 @@ private final Map<String, Long> weights = new HashMap<>();
             all ? CloseReason.ALL_REPORTED : CloseReason.DEADLINE,
             contributors.stream()
                 .sorted()
-                .map(id -> new Contributor(id, weights.getOrDefault(id, 100L), ByteBuffer.allocate(32)))
+                .map(
+                    id ->
+                        new Contributor(
+                            id, weights.getOrDefault(id, 100L), ByteBuffer.allocate(32)))
                 .toList(),
             UpdateShape.of(run, mask, state.progress().getImportance()),
             all ? now() : Instant.ofEpochMilli(state.progress().getDeadlineAt()),

@@ -157,8 +157,8 @@ public final class BundleEvidence implements EvidenceSource {
         }
       }
       Optional<RunDefinition> own = find(Optional.empty());
-      if (own.isEmpty()) { return Optional.empty(); // nobody finds a run to verify
-
+      if (own.isEmpty()) {
+        return Optional.empty(); // nobody finds a run to verify
       }
       forEach(
           own.get(),

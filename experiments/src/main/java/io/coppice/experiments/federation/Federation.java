@@ -1,6 +1,5 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.run.user.Figures;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
@@ -29,6 +28,7 @@ import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.privacy.LocalPartners;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -271,11 +271,14 @@ public final class Federation implements AutoCloseable {
           },
           out);
       for (AgentRunner agent : agents) {
-        agent.join(); }
-      if (view.shortenedUpdates() > 0) {
-        out.printf("%s had fewer steps, to be in time. A longer agents.deadline avoids that.%n", Figures.count(view.shortenedUpdates(), "update"));
+        agent.join();
       }
-} finally {
+      if (view.shortenedUpdates() > 0) {
+        out.printf(
+            "%s had fewer steps, to be in time. A longer agents.deadline avoids that.%n",
+            Figures.count(view.shortenedUpdates(), "update"));
+      }
+    } finally {
       Thread.interrupted(); // otherwise nobody would wait for the agents
       agents.forEach(AgentRunner::stop);
       agents.forEach(AgentRunner::close);

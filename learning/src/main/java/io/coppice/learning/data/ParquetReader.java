@@ -148,10 +148,9 @@ final class ParquetReader {
             ParquetFileReader.open(new Guarded(InputFile.of(file), new AtomicInteger()));
         RowReader rows = reader.rowReader()) {
       long claimed = reader.getFileMetaData().numRows();
-List<SchemaNode> nodes = reader.getFileSchema().getRootNode().children();
+      List<SchemaNode> nodes = reader.getFileSchema().getRootNode().children();
       DataFiles.checkSize(
-          file.toString(),
-          (double) Float.BYTES * Math.max(1, nodes.size()) * claimed);
+          file.toString(), (double) Float.BYTES * Math.max(1, nodes.size()) * claimed);
       Map<String, Object> samples =
           samples(reader, nodes.stream().filter(ParquetReader::mayHoldSeveral).toList());
       Optional<String> picture =
@@ -204,7 +203,7 @@ List<SchemaNode> nodes = reader.getFileSchema().getRootNode().children();
     Map<String, Object> samples = new HashMap<>();
     try (RowReader rows = reader.rowReader()) {
       long left = reader.getFileMetaData().numRows();
-while (left-- > 0 && samples.size() < nodes.size() && rows.hasNext()) {
+      while (left-- > 0 && samples.size() < nodes.size() && rows.hasNext()) {
         rows.next();
         for (SchemaNode node : nodes) {
           Object value = rows.getValue(node.name());
@@ -272,7 +271,12 @@ while (left-- > 0 && samples.size() < nodes.size() && rows.hasNext()) {
 
   /** Returns the number of rows. Those of a damaged file may never end. */
   private static int read(
-      Path file, RowReader rows, long most, Optional<String> picture, List<Source> sources, Table table) {
+      Path file,
+      RowReader rows,
+      long most,
+      Optional<String> picture,
+      List<Source> sources,
+      Table table) {
     List<String> names = sources.stream().flatMap(source -> source.names.stream()).toList();
     table.begin(file, file + ": row ", names);
     List<Object> cells = new ArrayList<>();

@@ -38,7 +38,7 @@ final class SlowAgents {
 
   private int shortenedUpdates;
 
-SlowAgents(RunDefinition run) {
+  SlowAgents(RunDefinition run) {
     this.run = run;
   }
 
@@ -63,7 +63,7 @@ SlowAgents(RunDefinition run) {
       shortened.remove(one.getAgentId());
       if (closed.getRound() >= 0 && one.getWeight() < full) {
         shortenedUpdates++;
-long percent = 100 * one.getWeight() / full;
+        long percent = 100 * one.getWeight() / full;
         shortened.put(
             one.getAgentId(),
             "trained only %d %% of the steps of round %d".formatted(percent, closed.getRound()));
@@ -72,10 +72,10 @@ long percent = 100 * one.getWeight() / full;
   }
 
   int shortenedUpdates() {
-return shortenedUpdates;
-}
+    return shortenedUpdates;
+  }
 
-/** What follows the name of each slow one of these agents. */
+  /** What follows the name of each slow one of these agents. */
   SortedMap<String, String> of(Iterable<String> agents) {
     SortedMap<String, String> slow = new TreeMap<>();
     Map<String, Double> delays = new HashMap<>();

@@ -130,7 +130,7 @@ class RunViewTest {
             .setTraining(Definitions.training(25, 10, 0.1, 1.0));
     RunDefinition run = RunDefinition.of(definition.build(), 42);
     RunState state = new RunState(run);
-    RunView view = new RunView(serdes, run, null);
+    RunView view = new RunView(serdes, run, null, List::of);
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     // All updates weigh 100. That is all that a, b and c have declared, but less than d has.
     for (String agent : List.of("a", "b", "c", "d")) {
@@ -156,7 +156,7 @@ class RunViewTest {
     answer(view, "d", 1, 60_600);
     close(view, run, state, mask, 1);
     assertThat(RunStatus.of(view).slow()).isEmpty();
-assertThat(view.shortenedUpdates()).isOne();
+    assertThat(view.shortenedUpdates()).isOne();
   }
 
   private void answer(RunView view, String agent, int round, long at) {
