@@ -156,7 +156,7 @@ public final class BundleEvidence implements EvidenceSource {
           return Optional.of("names other offsets than " + file.name() + " has");
         }
       }
-      Optional<RunDefinition> own = find(Optional.empty());
+      Optional<RunDefinition> own = readableRun();
       if (own.isEmpty()) {
         return Optional.empty(); // nobody finds a run to verify
       }
@@ -173,6 +173,15 @@ public final class BundleEvidence implements EvidenceSource {
         : Optional.of(
             "says that the ledger ends with %s, but it ends with %s"
                 .formatted(LedgerHead.text(manifest.head()), LedgerHead.text(head[0])));
+  }
+
+  /** Verification says what is wrong with a definition; that is no fault of the manifest. */
+  private Optional<RunDefinition> readableRun() {
+    try {
+      return find(Optional.empty());
+    } catch (UnreadableLogException e) {
+      return Optional.empty();
+    }
   }
 
   /** A cursor that reaches the end of its file also checks the number of records. */
