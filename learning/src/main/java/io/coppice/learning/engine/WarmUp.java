@@ -23,7 +23,7 @@ public final class WarmUp {
   /** The usual batch. Other sizes take some other paths, which are compiled when they are used. */
   private static final int BATCH = 20;
 
-  /** Java may have no optimising compiler. */
+  /** On some processors the Vector API may never be twice as fast. */
   private static final int MOST_STEPS = 200;
 
   /** Leaves the processor to the compiler. */
@@ -55,6 +55,9 @@ public final class WarmUp {
 
   /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
   private static void compile() {
+    if (System.getProperty("java.vm.info", "").contains("emulated-client")) {
+      return; // without the optimising compiler, plain loops remain faster
+    }
     try {
       int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MOST_STEPS;
       for (KernelPolicy policy : List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)) {
