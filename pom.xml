@@ -77,6 +77,8 @@
     <tests.leave-out>slow</tests.leave-out>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
+    <!-- JVMs for the system tests. The fast ones wait a third of their time; the slow ones keep two cores busy. -->
+    <test.forks>3</test.forks>
     <!-- Most tests are too short for Java's optimising compiler. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
   </properties>
@@ -608,6 +610,7 @@
         <tests.run>slow</tests.run>
         <tests.leave-out/>
         <test.jvm.compiler/>
+        <test.forks>2</test.forks>
         <spotless.check.skip>true</spotless.check.skip>
         <!-- Otherwise, the order of files decides, and the longest class may come last, in one fork alone. -->
         <surefire.runOrder>alphabetical</surefire.runOrder>

@@ -53,7 +53,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <!-- These modules are built last and their tests wait a lot, so a single JVM would leave a core idle. -->
-          <forkCount>2</forkCount>
+          <forkCount>${test.forks}</forkCount>
         </configuration>
       </plugin>
     </plugins>

@@ -41,6 +41,8 @@ class RelayedRunTest {
 
   private static final String PASSWORD = "clinic:pass%20w%C3%B6rd";
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
+  private static final Participation EVERYBODY =
+      new Participation(3, 3, Definitions.NO_DEADLINE, null);
 
   private final io.coppice.testing.Partners partners =
       new io.coppice.testing.Partners("east", "north", "west");
@@ -108,9 +110,7 @@ class RelayedRunTest {
     ring.setWays(ways::get);
   }
 
-  private RunDefinition start(String id, int rounds, Path memory) throws InterruptedException {
-    Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-    TrainingRun.Builder draft = TestRuns.prunefl(id, rounds, everybody).setShardValues(16_000);
+  private RunDefinition start(TrainingRun.Builder draft, Path memory) throws InterruptedException {
     draft.setTraining(Definitions.training(5, 20, 0.1, 0.99)); // as by default
     RunDefinition run = ring.define(ring.makePrivate(draft, partners, AGENTS));
     ring.startKeepers(partners, memory);
@@ -127,7 +127,7 @@ class RelayedRunTest {
         .hasMessageStartingWith(
             "The proxy localhost:%d wants another user and password".formatted(proxy.port()));
     useRelay();
-    RunDefinition run = start("relayed", 5, memory);
+    RunDefinition run = start(TestRuns.tiny("relayed", 5, EVERYBODY), memory);
     for (int round = 0; round < 3; round++) {
       int closed = round;
       ring.await(run, "round " + closed + " is closed", log -> log.hasClosed(closed));
@@ -159,7 +159,8 @@ class RelayedRunTest {
 
   /** The median, without the first rounds. */
   private double secondsPerRound(String id, Path memory) throws Exception {
-    List<RoundClosed> closed = ring.finish(start(id, 60, memory)).closed();
+    List<RoundClosed> closed =
+        ring.finish(start(TestRuns.prunefl(id, 60, EVERYBODY), memory)).closed();
     return IntStream.range(10, closed.size())
             .mapToLong(
                 r ->
