@@ -120,7 +120,8 @@ class LocalWork:
         one = unit(self.run.definition, "DELTA")
         self._warn_of_clipping(number, numbers * np.float32(one))
         most = np.float32(self.run.definition["privacy"]["range"] // one)
-        return np.clip(numbers, -most, most) * np.float32(one)
+        values: Floats = np.clip(numbers, -most, most) * np.float32(one)
+        return values
 
     def _warn_of_clipping(self, number: int, delta: Floats) -> None:
         most = self.run.definition["privacy"]["range"]
