@@ -229,8 +229,9 @@ class AgentFaultsTest extends FaultScenarios {
 
   @Test
   void someUpdatesAreInvalid() throws Exception {
+    // Even pruned, an update must have four shards to spoil.
     RunDefinition run =
-        define("bad-updates", 10, new Participation(4, 4, Definitions.NO_DEADLINE, null));
+        ring.define(TestRuns.small("bad-updates", 10, ALL_FOUR).setShardValues(10_000).build());
     try (Saboteur saboteur = new Saboteur(ring, run)) {
       ring.await(
           run,

@@ -14,6 +14,7 @@ import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
+import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -104,7 +105,7 @@ class AgentServiceTest {
   void runThatDoesNotFitWaitsUntilAnotherEnds() throws Exception {
     RunDefinition stuck =
         ring.define(
-            TestRuns.small("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     long need = RunMemory.megabytes(stuck);
     try (SharedDevice small = new SharedDevice(1, () -> (2 * need - 1) << 20);
@@ -145,10 +146,10 @@ class AgentServiceTest {
         meters);
   }
 
-  private static void await(AgentService agent, Map<String, Phase> phases)
-      throws InterruptedException {
-    while (!agent.phases().equals(phases)) {
-      Thread.sleep(100); // until the test itself times out
-    }
+  private static void await(AgentService agent, Map<String, Phase> phases) {
+    Await.until(
+        "the agent is in " + phases,
+        () -> agent.phases().equals(phases),
+        () -> agent.phases().toString());
   }
 }
