@@ -15,7 +15,6 @@ import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
-import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.time.Duration;
