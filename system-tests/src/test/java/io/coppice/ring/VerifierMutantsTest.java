@@ -64,7 +64,8 @@ class VerifierMutantsTest {
     ring = shared;
     RunDefinition run =
         ring.define(
-            TestRuns.tiny("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+            TestRuns.prunefl("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+                .setShardValues(10_000)
                 .build());
     for (String agent : List.of("agent-0", "agent-1")) {
       keys.put(agent, ring.keys(agent));
