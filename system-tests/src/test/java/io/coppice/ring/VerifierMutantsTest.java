@@ -29,7 +29,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
@@ -64,8 +63,7 @@ class VerifierMutantsTest {
     ring = shared;
     RunDefinition run =
         ring.define(
-            TestRuns.prunefl("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
-                .setShardValues(10_000)
+            TestRuns.tiny("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     for (String agent : List.of("agent-0", "agent-1")) {
       keys.put(agent, ring.keys(agent));
@@ -89,9 +87,9 @@ class VerifierMutantsTest {
 
   @Test
   void reportsEveryMutantUnlessItIsHarmless() {
-    AtomicInteger reported = new AtomicInteger();
-    IntStream.range(0, PARTS).parallel().forEach(part -> reported.addAndGet(part(part)));
-    assertThat(reported.get()).isBetween(MUTANTS / 2, MUTANTS);
+    // Not in parallel: all parts share the records, and Avro moves a buffer while it copies it.
+    int reported = IntStream.range(0, PARTS).map(VerifierMutantsTest::part).sum();
+    assertThat(reported).isBetween(MUTANTS / 2, MUTANTS);
   }
 
   /** Tries a part of the mutants, and returns how many the verifier reported. */
