@@ -30,7 +30,7 @@ x-health: &health
   start_interval: 20s # with 1 s the checks would take 40 % of a small machine while the programs start
 
 # Checks that 127.0.0.1:$0 answers a request for $1. The images have no curl.
-x-answers: &answers 'exec 3<>"/dev/tcp/127.0.0.1/$$0" && printf "GET $$1 HTTP/1.0\r\nHost: localhost\r\n\r\n" >&3 && grep -q " 200 " <&3'
+x-answers: &answers 'exec 3<>"/dev/tcp/127.0.0.1/$$0" && printf "GET $$1 HTTP/1.0\r\nHost: localhost\r\n\r\n" >&3 && read -r status <&3 && [[ $$status == *" 200 "* ]]'
 
 # A program of Coppice.
 x-program: &program
