@@ -30,7 +30,7 @@ public record AggregatorConfig(
     int standbyReplicas,
     Optional<String> instanceId) {
 
-  public static final Duration DEFAULT_COMMIT_INTERVAL = Duration.ofMillis(100);
+  public static final Duration DEFAULT_COMMIT_INTERVAL = Duration.ofSeconds(1);
 
   public AggregatorConfig {
     checkArgument(threads >= 1, "At least 1 thread is needed, not %d.", threads);

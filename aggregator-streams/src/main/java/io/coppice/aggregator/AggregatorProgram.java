@@ -33,7 +33,7 @@ public final class AggregatorProgram extends Program {
   @Option(names = "--standby-replicas", paramLabel = "N", defaultValue = "0")
   private int standbyReplicas;
 
-  @Option(names = "--commit-interval", paramLabel = "MS", defaultValue = "100")
+  @Option(names = "--commit-interval", paramLabel = "MS", defaultValue = "1000")
   private long commitInterval;
 
   @Mixin private TopicOptions topics;

@@ -52,10 +52,7 @@ public final class AggregatorService implements Service {
 
   private static final int FETCH_BYTES = 8 << 20;
 
-  /**
-   * A thread cannot commit while it waits for records. Kafka's default of 100 ms would double the
-   * commit interval.
-   */
+  /** A thread cannot ring alarms or take over work while it waits for records. */
   private static final Duration POLL_TIME = Duration.ofMillis(20);
 
   /** With Kafka's default of 45 s, a dead instance would stop its runs for that long. */

@@ -42,7 +42,7 @@ import java.util.stream.Stream;
  */
 final class LocalRing extends Ring {
 
-  private static final Duration COMMIT_INTERVAL = Duration.ofMillis(30);
+  private static final Duration COMMIT_INTERVAL = Duration.ofMillis(200);
 
   private final Log kafka;
   private final SharedDevice device = SharedDevice.forThisMachine();

@@ -50,7 +50,7 @@ final class Programs {
                 "--state-dir",
                 directory.resolve(name).toString(),
                 "--commit-interval",
-                "30",
+                "200",
                 "--http-port",
                 String.valueOf(httpPort)))
         .heap(160);

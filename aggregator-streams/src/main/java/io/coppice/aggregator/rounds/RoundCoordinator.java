@@ -374,21 +374,13 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     find(entry.getRunId())
         .ifPresent(run -> meters.progressed(entry.getRunId(), run.state().progress()));
     meters.written(entry, at);
-    switch (LedgerEvent.of(entry)) {
-      case LedgerEvent.Closed _ -> {
-        context.forward(record, CLOSES);
-        context.commit();
-      }
-      case LedgerEvent.Finished _ ->
-          context.forward(record, CLOSES); // the sums of an abandoned round can go
-      case LedgerEvent.Opened _, LedgerEvent.Named _ -> context.commit(); // others wait for it
-      case LedgerEvent.Accepted _,
-          LedgerEvent.Joined _,
-          LedgerEvent.KeeperJoined _,
-          LedgerEvent.Rejected _,
-          LedgerEvent.Stopped _,
-          LedgerEvent.Excluded _,
-          LedgerEvent.Resumed _ -> {}
+    LedgerEvent event = LedgerEvent.of(entry);
+    // When a run finishes, the sums of an abandoned round can go.
+    if (event instanceof LedgerEvent.Closed || event instanceof LedgerEvent.Finished) {
+      context.forward(record, CLOSES);
+    }
+    if (!(event instanceof LedgerEvent.Accepted)) {
+      context.commit(); // somebody waits for it
     }
   }
 
@@ -419,5 +411,6 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   private void tick(Tick tick, long now) {
     alarms.remove(tick.getRunId()).timer.cancel();
     context.forward(new Record<>(tick.getRunId().getBytes(UTF_8), tick, now), TICKS);
+    context.commit();
   }
 }

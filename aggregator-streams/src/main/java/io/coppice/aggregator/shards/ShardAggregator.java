@@ -223,7 +223,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       // Report again if a shard is repeated: after another rejection, the sender may repeat the
       // same update.
       report(shard, Optional.of(attempt), Optional.empty(), message);
-      if (round.hasAll(lastContributors.getOrDefault(shard.getRunId(), Integer.MAX_VALUE), own)) {
+      if (round.hasAll(lastContributors.getOrDefault(shard.getRunId(), 1), own)) {
         context.commit(); // probably the last report that the coordinator waits for
       }
     }

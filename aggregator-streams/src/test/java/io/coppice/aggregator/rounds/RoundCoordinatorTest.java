@@ -118,6 +118,9 @@ class RoundCoordinatorTest {
   @Test
   void commitsAfterOpeningAndClosingARound() {
     assertThat(task.context.committed()).as("round 0 is open").isTrue();
+    task.context.resetCommit();
+    task.context.scheduledPunctuators().getLast().getPunctuator().punctuate(0);
+    assertThat(task.context.committed()).as("the deadline's tick is written").isTrue();
     for (int round = 0; round < 2; round++) {
       reportAll(round);
       send(Topic.DIGESTS, serdes.digests, digests(round, 0));
