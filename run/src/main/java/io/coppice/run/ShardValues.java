@@ -4,6 +4,7 @@ import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.UpdateShard;
 import java.nio.ByteBuffer;
 import java.util.OptionalInt;
+import java.util.stream.IntStream;
 
 /** The values of one record of {@code updates}. Reused for many records. */
 public final class ShardValues {
@@ -11,6 +12,7 @@ public final class ShardValues {
   private float[] floats = new float[0];
   private ByteBuffer numbers;
   private int count;
+  private double squares;
 
   /** Whether an encoding is that of a blinded update. */
   public static boolean isBlinded(TensorEncoding encoding) {
@@ -22,6 +24,7 @@ public final class ShardValues {
     count = shard.getValueCount();
     if (isBlinded(shard.getEncoding())) {
       numbers = shard.getValues();
+      squares = 0;
       return this;
     }
     numbers = null;
@@ -29,6 +32,11 @@ public final class ShardValues {
       floats = new float[count];
     }
     LogTensors.encoding(shard.getEncoding()).decode(shard.getValues(), floats, 0, count);
+    double sum = 0;
+    for (int i = 0; i < count; i++) {
+      sum += (double) floats[i] * floats[i];
+    }
+    squares = sum;
     return this;
   }
 
@@ -44,21 +52,14 @@ public final class ShardValues {
 
   /** Index of the first value that is NaN or infinite. */
   public OptionalInt notFinite() {
-    for (int i = 0; numbers == null && i < count; i++) {
-      if (!Float.isFinite(floats[i])) {
-        return OptionalInt.of(i);
-      }
-    }
-    return OptionalInt.empty();
+    return Double.isFinite(squares) // squares of floats never overflow a double
+        ? OptionalInt.empty()
+        : IntStream.range(0, count).filter(i -> !Float.isFinite(floats[i])).findFirst();
   }
 
   /** Sum of the squares of all values; 0 for a blinded update. */
   public double squares() {
-    double sum = 0;
-    for (int i = 0; numbers == null && i < count; i++) {
-      sum += (double) floats[i] * floats[i];
-    }
-    return sum;
+    return squares;
   }
 
   /** A value of an update that is not blinded. */
