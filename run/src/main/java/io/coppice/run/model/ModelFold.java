@@ -266,14 +266,16 @@ public final class ModelFold {
     }
     Parts aggregate = deltas.remove(nextRound);
     deltasDigest = aggregate.digest();
-    float[] mean = aggregate.join();
-    boolean isInitial = nextRound == RunDefinition.INITIAL_PRUNING_ROUND;
-    float[] step = isInitial ? mean : optimiser.step(mean);
+    float[] step = aggregate.join();
     boolean decides = detail == FoldDetail.DECISIONS && run.decisions().contains(nextRound);
+    float[] change = decides && optimiser.remembers() ? step.clone() : step;
+    if (nextRound != RunDefinition.INITIAL_PRUNING_ROUND) {
+      optimiser.step(step);
+    }
     float[] delta = null;
     if (decides) {
       delta = new float[parameters.length];
-      mask.scatterAdd(optimiser.remembers() ? mean : step, delta);
+      mask.scatterAdd(change, delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;
     List<ProbeLosses> probes = decides && isProbed() ? probes(round) : List.of();

@@ -24,10 +24,15 @@ final class Optimiser {
   /** In layout order, one vector for each moment. */
   private final float[][] moments;
 
+  /** The moments again; null if the rule has none such. */
+  private final float[] first;
+
+  private final float[] second;
+
   /** Running statistics. They are means already, and take the mean of the updates. */
   private final BitSet statistics = new BitSet();
 
-  /** Indexes of the active parameters. */
+  /** Indexes of the active parameters; null if all are active and learned. */
   private int[] active;
 
   /** Whether the moments are still those before round 0, which checkpoints leave out. */
@@ -38,6 +43,8 @@ final class Optimiser {
     this.rule = run.definition().getTraining().getServerOptimiser();
     this.rate = run.definition().getTraining().getServerLearningRate();
     this.moments = new float[run.momentsPerParameter()][run.layout().size()];
+    this.first = moments.length > 0 ? moments[0] : null;
+    this.second = moments.length > 1 ? moments[1] : null;
     run.layout().tensors().stream()
         .filter(tensor -> !tensor.role().learned())
         .forEach(tensor -> statistics.set(tensor.offset(), tensor.end()));
@@ -61,7 +68,7 @@ final class Optimiser {
   /** Forgets the moments of pruned parameters. If they become active again, they start at 0. */
   void use(Mask mask) {
     if (remembers()) {
-      active = mask.activeIndexes();
+      active = mask.density() == 1 && statistics.isEmpty() ? null : mask.activeIndexes();
       Arrays.stream(moments).forEach(mask::zeroPruned);
     }
   }
@@ -82,41 +89,49 @@ final class Optimiser {
   }
 
   /**
-   * The step of a round, and its effect on the moments.
+   * Turns the mean of a round's updates into its step, in place, and updates the moments.
    *
-   * @param mean of the round's updates: one value per active parameter
+   * @param values one per active parameter
    */
-  float[] step(float[] mean) {
-    float[] step = new float[mean.length];
+  void step(float[] values) {
     if (rule == ServerOptimiser.PLAIN) {
-      for (int i = 0; i < mean.length; i++) {
-        step[i] = (float) (rate * mean[i]);
+      for (int i = 0; i < values.length; i++) {
+        values[i] = (float) (rate * values[i]);
       }
-      return step;
+      return;
     }
     isFresh = false;
-    for (int shard = 0; shard < run.shards().count(mean.length); shard++) {
+    for (int shard = 0; shard < run.shards().count(values.length); shard++) {
       int from = run.shards().from(shard);
-      int to = from + run.shards().length(mean.length, shard);
-      if (!isVoid(mean, from, to)) {
-        for (int i = from; i < to; i++) {
-          step[i] = statistics.get(active[i]) ? mean[i] : step(active[i], mean[i]);
-        }
+      int to = from + run.shards().length(values.length, shard);
+      if (isVoid(values, from, to)) {
+        Arrays.fill(values, from, to, 0f); // not -0
+      } else {
+        step(values, from, to);
       }
     }
-    return step;
+  }
+
+  private void step(float[] values, int from, int to) {
+    if (active == null) { // without indexes, the compiler makes vector instructions of it
+      for (int i = from; i < to; i++) {
+        values[i] = step(i, values[i]);
+      }
+      return;
+    }
+    for (int i = from; i < to; i++) {
+      values[i] = statistics.get(active[i]) ? values[i] : step(active[i], values[i]);
+    }
   }
 
   private float step(int parameter, double mean) {
-    float[] first = moments[0];
-    if (rule == ServerOptimiser.MOMENTUM) {
+    if (second == null) {
       first[parameter] = (float) (0.9 * first[parameter] + mean);
       return (float) (rate * first[parameter]);
     }
-    float[] second = moments[1];
-    first[parameter] = (float) (0.9 * first[parameter] + 0.1 * mean);
-    second[parameter] = (float) (0.99 * second[parameter] + 0.01 * (mean * mean));
-    return (float) (rate * first[parameter] / (Math.sqrt(second[parameter]) + 0.001));
+    float m = first[parameter] = (float) (0.9 * first[parameter] + 0.1 * mean);
+    float v = second[parameter] = (float) (0.99 * second[parameter] + 0.01 * (mean * mean));
+    return (float) (rate * m / (Math.sqrt(v) + 0.001));
   }
 
   /** A sum that could not be unblinded is all zeros, and says nothing about the next step. */

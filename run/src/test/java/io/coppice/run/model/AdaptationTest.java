@@ -149,8 +149,9 @@ class AdaptationTest {
         float[] before = parameters.clone();
         float[] delta = new float[before.length];
         optimiser.use(mask);
-        mask.scatterAdd(optimiser.step(mean), parameters);
         mask.scatterAdd(mean, delta);
+        optimiser.step(mean);
+        mask.scatterAdd(mean, parameters);
         if (run.newMaskAfter(round)) {
           mask =
               decider

@@ -51,6 +51,26 @@ class OptimiserTest {
     return mean;
   }
 
+  private static float[] step(Optimiser optimiser, float[] mean) {
+    float[] step = mean.clone();
+    optimiser.step(step);
+    return step;
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aParameterTakesTheSameStepsUnderEveryMask(ServerOptimiser rule) {
+    RunDefinition run = run(rule);
+    Mask full = Mask.full(run.layout());
+    Mask even = TestRecords.half(run, 0);
+    Optimiser dense = started(run, full);
+    Optimiser sparse = started(run, even);
+    for (int round = 0; round < 3; round++) {
+      float[] mean = mean(full, round);
+      assertThat(step(sparse, even.gather(mean))).isEqualTo(even.gather(step(dense, mean)));
+    }
+  }
+
   @ParameterizedTest
   @EnumSource
   void stepsAfterACheckpointAreTheSame(ServerOptimiser rule) {
@@ -65,8 +85,8 @@ class OptimiserTest {
       Mask mask = masks.get(round);
       throughout.use(mask);
       restarted.use(mask);
-      float[] step = throughout.step(mean(mask, round));
-      assertThat(restarted.step(mean(mask, round))).isEqualTo(step);
+      float[] step = step(throughout, mean(mask, round));
+      assertThat(step(restarted, mean(mask, round))).isEqualTo(step);
       mask.scatterAdd(step, model);
 
       float[] checkpoint = throughout.checkpoint(model, mask);
@@ -84,10 +104,10 @@ class OptimiserTest {
     float[] ones = new float[full.activeParameters()];
     Arrays.fill(ones, 1);
     Optimiser optimiser = started(run, full);
-    optimiser.step(ones);
+    step(optimiser, ones);
     optimiser.use(even);
     optimiser.use(full);
-    float[] step = optimiser.step(ones);
+    float[] step = step(optimiser, ones);
     ParameterTensor weight = run.layout().prunable().getFirst();
     assertThat(step[weight.offset()]).isEqualTo((float) (RATE * 1.9f));
     assertThat(step[weight.offset() + 1]).isEqualTo((float) RATE);
@@ -100,13 +120,13 @@ class OptimiserTest {
     Mask full = Mask.full(run.layout());
     Optimiser optimiser = started(run, full);
     float[] model = new float[run.layout().size()];
-    optimiser.step(mean(full, 0));
+    step(optimiser, mean(full, 0));
     float[] before = optimiser.checkpoint(model, full);
 
     float[] mean = mean(full, 1);
     int end = run.shards().length(mean.length, 0);
     Arrays.fill(mean, 0, end, 0);
-    float[] step = optimiser.step(mean);
+    float[] step = step(optimiser, mean);
     float[] after = optimiser.checkpoint(model, full);
     int moments = model.length;
     assertThat(Arrays.copyOf(step, end)).containsOnly(0);
@@ -121,7 +141,7 @@ class OptimiserTest {
     RunDefinition run = drafted("model.network=dscnn", "training.server-optimiser=adam");
     Mask full = Mask.full(run.layout());
     float[] mean = mean(full, 0);
-    float[] step = started(run, full).step(mean);
+    float[] step = step(started(run, full), mean);
     assertThat(run.layout().tensors())
         .extracting(ParameterTensor::role)
         .contains(Role.RUNNING_MEAN, Role.RUNNING_VARIANCE);
@@ -160,7 +180,7 @@ class OptimiserTest {
           }
           losses[round] += update.meanLoss() / 3;
         }
-        full.scatterAdd(optimiser.step(mean), model);
+        full.scatterAdd(step(optimiser, mean), model);
       }
     }
     String[] figures = expected.split(" ");
