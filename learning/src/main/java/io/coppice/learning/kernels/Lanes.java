@@ -1,7 +1,6 @@
 package io.coppice.learning.kernels;
 
 import jdk.incubator.vector.FloatVector;
-import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorSpecies;
 
 /**
@@ -14,9 +13,6 @@ final class Lanes {
   /** Four lanes, which every processor has. */
   static final VectorSpecies<Float> QUAD = FloatVector.SPECIES_128;
 
-  /** Two lanes have only one possible sum. */
-  private static final VectorSpecies<Float> PAIR = FloatVector.SPECIES_64;
-
   private Lanes() {}
 
   /**
@@ -24,9 +20,7 @@ final class Lanes {
    * and the compiler would create an object per vector.
    */
   static float sum(FloatVector four) {
-    return ((FloatVector) four.reinterpretShape(PAIR, 0))
-        .add((FloatVector) four.reinterpretShape(PAIR, 1))
-        .reduceLanes(VectorOperators.ADD);
+    return (four.lane(0) + four.lane(2)) + (four.lane(1) + four.lane(3));
   }
 
   /** Adds a vector's lanes up to four. */
