@@ -11,13 +11,16 @@ import java.util.stream.IntStream;
 /**
  * A linear layer with all its weights; pruned ones are zero.
  *
- * <p>A step of SGD is one product, added to the weights. The gradient itself, which is as large as
- * the weights, is never written.
+ * <p>A step of SGD adds each sample's input, times its output gradient, to the weights. The
+ * gradient itself, which is as large as the weights, is never written.
  */
 final class DenseLinear implements WeightComputation {
 
   /** Rows that the backward pass takes at a time, so that it reads them from memory only once. */
   private static final int BLOCK = 32;
+
+  /** Columns of such a block, so that inputs and their gradients stay in the caches, too. */
+  private static final int WIDTH = 512;
 
   /** Servers have ND4J, for networks that only infer. What partners install has not. */
   private static final boolean HAS_ND4J =
@@ -40,12 +43,15 @@ final class DenseLinear implements WeightComputation {
   /** The squared gradients of all weights, summed over steps. Null if there were none. */
   private float[] squares;
 
-  /** Multiples of the batch, and of the pitch. */
+  /** Multiples of the batch. */
   private final int[] columnStarts;
 
-  private final int[] rowStarts;
+  /** For the step of a row of weights, and for the input gradient of a sample. */
+  private final Gradients byRow;
 
-  /** The outputs as {@code [row][sample]}, with slack. The backward pass has gradients here. */
+  private final Gradients bySample;
+
+  /** The outputs as {@code [row][sample]}, with slack. */
   private final float[] y;
 
   /** Inputs and their gradients as {@code [sample][column]}, with slack. */
@@ -69,7 +75,8 @@ final class DenseLinear implements WeightComputation {
     this.pitch = Kernels.withSlack(columns);
     this.weights = new float[Math.multiplyExact(rows, pitch)];
     this.columnStarts = IntStream.range(0, columns).map(column -> column * batch).toArray();
-    this.rowStarts = IntStream.range(0, Math.max(BLOCK, batch)).map(row -> row * pitch).toArray();
+    this.byRow = new Gradients();
+    this.bySample = new Gradients();
     this.y = new float[rows * Kernels.withSlack(batch)];
     this.x = allGradients == null ? null : new float[batch * pitch];
     this.xGradient = layer.inGradient() == null ? null : new float[batch * pitch];
@@ -159,22 +166,23 @@ final class DenseLinear implements WeightComputation {
       allGradients.addTo(new GradientTarget(squares, true, 1), 0);
     }
     int samples = layer.in().samples();
-    layer.outGradient().exportSamples(y);
     layer.in().exportSamples(x, pitch);
     for (int i = 0; i < x.length; i++) {
       x[i] *= -step.learningRate();
     }
-    Kernels now = kernels.get();
+    float[] gradients = layer.outGradient().values();
     for (int row = 0; row < rows; row += BLOCK) {
       int count = Math.min(BLOCK, rows - row);
-      Rows block = new Rows(weights, row * pitch, pitch);
-      if (xGradient != null) {
-        Rows bySample = new Rows(y, row, rows);
-        Rows sums = new Rows(xGradient, 0, pitch);
-        now.addProduct(bySample, samples, rowStarts, count, weights, block.origin(), sums, columns);
+      bySample.list(gradients, row * batch, samples, 1, count, batch);
+      byRow.list(gradients, row * batch, count, batch, samples, 1);
+      for (int column = 0; column < columns; column += WIDTH) {
+        int length = Math.min(WIDTH, columns - column);
+        int block = row * pitch + column;
+        if (xGradient != null) {
+          bySample.addRuns(weights, block, xGradient, column, length);
+        }
+        byRow.addRuns(x, column, weights, block, length);
       }
-      Rows byRow = new Rows(layer.outGradient().values(), row * batch, batch);
-      now.addProduct(byRow, count, rowStarts, samples, x, 0, block, columns);
       mask(row * pitch, (row + count) * pitch);
     }
     if (xGradient != null) {
@@ -187,6 +195,38 @@ final class DenseLinear implements WeightComputation {
   private void mask(int from, int to) {
     for (int i = from; factors != null && i < to; i++) {
       weights[i] *= factors[i];
+    }
+  }
+
+  /** The output gradients of a block that are not zero. After a ReLU, most are zero. */
+  private final class Gradients {
+    private final int[] starts = new int[BLOCK * batch];
+    private final float[] values = new float[starts.length];
+    private final int[] ends = new int[Math.max(BLOCK, batch) + 1];
+    private int lists;
+
+    /** Entry i of a list is {@code all[origin + list * listPitch + i * step]}. */
+    void list(float[] all, int origin, int lists, int listPitch, int length, int step) {
+      this.lists = lists;
+      for (int list = 0, next = 0; list < lists; list++) {
+        for (int i = 0; i < length; i++) {
+          starts[next] = i * pitch;
+          values[next] = all[origin + list * listPitch + i * step];
+          next += NonZero.flag(values[next]);
+        }
+        ends[list + 1] = next;
+      }
+    }
+
+    /** For each list, adds rows of {@code in} times its gradients to a row of sums. */
+    void addRuns(float[] in, int p, float[] sums, int o, int length) {
+      Kernels now = kernels.get();
+      for (int list = 0; list < lists; list++) {
+        if (ends[list] < ends[list + 1]) {
+          now.addRuns(
+              starts, values, ends[list], ends[list + 1], in, p, sums, o + list * pitch, length);
+        }
+      }
     }
   }
 

@@ -111,8 +111,8 @@ public interface Kernels {
 
   /**
    * Adds a product of matrices: {@code sums[r][i] += factors[r][j] * in[p + starts[j] + i]} for r
-   * below {@code rows}, j below {@code count} and i below {@code length}. Dense layers need no
-   * other kernel. As in {@link #addRuns}, every row of sums needs slack.
+   * below {@code rows}, j below {@code count} and i below {@code length}. As in {@link #addRuns},
+   * every row of sums needs slack.
    */
   void addProduct(
       Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length);
