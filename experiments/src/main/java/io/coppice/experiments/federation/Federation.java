@@ -16,6 +16,7 @@ import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.engine.WarmUp;
 import io.coppice.page.PageServer;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.pruning.PruningService;
@@ -101,6 +102,7 @@ public final class Federation implements AutoCloseable {
    * @throws EmbeddedClusterException if something cannot be started
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
+    WarmUp.ahead();
     out.println("Starting a Kafka broker and a schema registry in " + directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
     out.println("Starting the aggregator and the pruning service");

@@ -7,7 +7,9 @@ import io.coppice.learning.nn.InitialParameters;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +31,8 @@ public final class WarmUp {
   /** Leaves the processor to the compiler. */
   private static final Duration PAUSE = Duration.ofMillis(50);
 
+  private static final Executor THREAD = Thread.ofPlatform().daemon().name("warm-up")::start;
+
   private static volatile boolean isPending;
 
   private WarmUp() {}
@@ -45,7 +49,15 @@ public final class WarmUp {
    */
   public static CompletableFuture<Void> start(CompletableFuture<?> turn) {
     isPending = true;
-    return turn.thenRunAsync(WarmUp::compile, Thread.ofPlatform().daemon().name("warm-up")::start);
+    return turn.thenRunAsync(() -> compile(() -> isPending), THREAD);
+  }
+
+  /**
+   * Compiles the fast kernels while a program starts. Networks use them all the time, so a seed
+   * gives the same bits.
+   */
+  public static void ahead() {
+    THREAD.execute(() -> compile(() -> true));
   }
 
   /** Switches to the fast kernels now, compiled or not. */
@@ -54,7 +66,7 @@ public final class WarmUp {
   }
 
   /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
-  private static void compile() {
+  private static void compile(BooleanSupplier isWanted) {
     if (System.getProperty("java.vm.info", "").contains("emulated-client")) {
       return; // without the optimising compiler, plain loops remain faster
     }
@@ -62,7 +74,7 @@ public final class WarmUp {
       int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MOST_STEPS;
       for (KernelPolicy policy : List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)) {
         while (steps-- > 0
-            && isPending
+            && isWanted.getAsBoolean()
             && 2 * nanos(Kernels.best(), policy) > nanos(PLAIN, policy)) {
           LockSupport.parkNanos(PAUSE.toNanos());
         }
