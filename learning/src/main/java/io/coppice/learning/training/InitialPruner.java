@@ -45,7 +45,8 @@ public final class InitialPruner implements AutoCloseable {
    * @param samples samples to use, at least a batch. Smaller data sets give as many full batches as
    *     they have
    * @param maxRounds most local rounds, at least 1
-   * @param evaluateEvery local rounds between two tests of the training accuracy, at least 1
+   * @param evaluateEvery local rounds between two tests of the training accuracy until pruning
+   *     starts, at least 1
    * @param decideEvery local rounds between two mask decisions, at least 1
    * @param startAccuracy training accuracy from which masks are decided, in [0, 1]
    * @param stableTolerance a decision is stable if it changes the density by at most this fraction,
@@ -185,7 +186,8 @@ public final class InitialPruner implements AutoCloseable {
           throw new CancellationException("Initial pruning was interrupted.");
         }
         round++;
-        if ((round - 1) % config.evaluateEvery() == 0) {
+        // Once it prunes, the accuracy is only reported.
+        if ((round - 1) % Math.max(config.evaluateEvery(), start == 0 ? 1 : 10) == 0) {
           accuracy = accuracy();
           if (start == 0 && accuracy >= config.startAccuracy()) {
             start = round;

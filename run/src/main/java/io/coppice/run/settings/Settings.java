@@ -356,14 +356,14 @@ public final class Settings {
                   "evaluate-every",
                   atLeast(1),
                   "evaluation.every",
-                  "Local rounds between two tests of the training accuracy")
+                  "Local rounds between two tests of the training accuracy, until it prunes")
               .otherwise(run -> String.valueOf(run.getEvaluation().getEvery())),
           initial(
                   "decide-every",
                   atLeast(1),
-                  "pruning.reconfigure-every",
+                  "pruning.reconfigure-every; at most 5 with over a million weights",
                   "Local rounds between two decisions")
-              .otherwise(run -> String.valueOf(run.getPruning().getReconfigureEvery())),
+              .otherwise(Settings::decideEvery),
           initial(
                   "start-accuracy",
                   number("a number from 0 to 1", x -> x >= 0 && x <= 1),
@@ -444,6 +444,13 @@ public final class Settings {
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
     double decay = SumRules.beginsWithConvolution(run) ? Math.pow(share, 1.0 / run.getRounds()) : 1;
     return String.valueOf(Math.round(decay * 1e6) / 1e6);
+  }
+
+  /** All agents wait for the one that prunes, and the steps of a large network take long. */
+  private static String decideEvery(TrainingRun run) {
+    int every = run.getPruning().getReconfigureEvery();
+    boolean isLarge = SumRules.has(run, network -> network.layout().prunableSize() > 1_000_000);
+    return String.valueOf(isLarge ? Math.min(every, 5) : every);
   }
 
   private static Setting initial(String name, Kind kind, String byDefault, String about) {

@@ -1,5 +1,6 @@
 package io.coppice.run.settings;
 
+import io.coppice.learning.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.RecordPrivacy;
@@ -12,6 +13,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Rules for private runs. With honest keepers nobody reads a single update, but a run can be
@@ -71,9 +73,13 @@ public final class SumRules {
    * model quickly learns most of the others.
    */
   public static boolean beginsWithConvolution(TrainingRun run) {
+    return has(run, network -> network.outputPositions()[0] > 1);
+  }
+
+  /** Whether the network is known, and passes a test. */
+  static boolean has(TrainingRun run, Predicate<Architecture> test) {
     try {
-      return ImportedNetwork.isComputable(run)
-          && RunDefinition.architecture(run).outputPositions()[0] > 1;
+      return ImportedNetwork.isComputable(run) && test.test(RunDefinition.architecture(run));
     } catch (IllegalArgumentException e) {
       return false; // other rules say what is wrong with the network
     }

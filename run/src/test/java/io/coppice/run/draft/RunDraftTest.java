@@ -129,6 +129,14 @@ class RunDraftTest {
     assertThatThrownBy(() -> run(text)).isInstanceOf(UserError.class).hasMessage(message);
   }
 
+  @ParameterizedTest
+  @CsvSource({"lenet5, 25, 25", "conv2, 25, 5", "conv2, 2, 2"})
+  void initialPruningOfALargeNetworkDecidesSooner(String network, int every, int expected) {
+    String file = "{model: {network: %s}, pruning: {reconfigure-every: %d}}";
+    assertThat(run(file.formatted(network, every)).getInitialPruning().getDecideEvery())
+        .isEqualTo(expected);
+  }
+
   @Test
   void optionsOverrideTheFile() {
     RunDraft draft =
