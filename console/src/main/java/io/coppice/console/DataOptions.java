@@ -20,6 +20,10 @@ final class DataOptions {
   @Option(names = "--link", paramLabel = "SPEED")
   private String link;
 
+  boolean areDigits() {
+    return data == null;
+  }
+
   LocalData.Options data() {
     return new LocalData.Options(
         data != null ? data : CoppiceHome.resolve("data", "mnist"),

@@ -31,6 +31,7 @@ final class DemoCommand extends Subcommand {
             new Demo.Options(
                 RunOptions.draft(spec),
                 data.data(),
+                data.areDigits(),
                 dir != null ? dir : Path.of("coppice-data", now),
                 port,
                 Optional.ofNullable(report)),

@@ -31,6 +31,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -100,6 +101,15 @@ class CoppiceTest {
   }
 
   @Test
+  @Tag("slow")
+  void theDemoEndsWhenItsModelStalls() {
+    String demo = "demo --model logistic --pruning none --agents 2 --learning-rate 1e-30 --dir";
+    CommandRun run = CommandRun.of(with(List.of(demo.split(" ")), temporary.toString()));
+    assertThat(run.exitCode()).as(run.err()).isZero();
+    assertThat(run.out()).containsSubsequence("no better accuracy", "since round 0", "Verified: ");
+  }
+
+  @Test
   void everyCommandReadsTheLogOfADemo() throws Exception {
     Path data = SmallMnist.write(temporary.resolve("data"), 60, 20);
     Path directory = temporary.resolve("run");
@@ -113,7 +123,9 @@ class CoppiceTest {
     CommandRun run = CommandRun.of(with(demo, "2"));
     assertThat(run.err()).isEmpty();
     assertThat(run.exitCode()).isZero();
-    assertThat(run.out()).contains("After 2 rounds", "./coppice tail rounds --dir " + directory);
+    assertThat(run.out())
+        .contains(
+            "After 2 rounds", "Verified: 4 updates", "./coppice tail rounds --dir " + directory);
     JsonNode figures = JSON.readTree(report.toFile());
     assertThat(figures.get("rounds")).hasSize(2);
     assertThat(figures.get("settings").get("agents.expected").asInt()).isEqualTo(2);

@@ -1,6 +1,8 @@
 package io.coppice.experiments.demo;
 
 import io.coppice.agent.AgentData;
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.Verification;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
@@ -8,12 +10,14 @@ import io.coppice.experiments.federation.LocalData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Protection;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -38,12 +42,18 @@ public final class Demo {
    *
    * @param draft the run
    * @param data what the agents train on
+   * @param areDigits whether these are the digits that come with Coppice
    * @param directory keeps the log
    * @param port the broker's port on 127.0.0.1; 0 for a free one
    * @param report file for the figures as JSON
    */
   public record Options(
-      RunDraft draft, LocalData.Options data, Path directory, int port, Optional<Path> report) {}
+      RunDraft draft,
+      LocalData.Options data,
+      boolean areDigits,
+      Path directory,
+      int port,
+      Optional<Path> report) {}
 
   private final Options options;
   private final PrintWriter out;
@@ -66,7 +76,7 @@ public final class Demo {
    */
   public void run() throws InterruptedException {
     LocalData data = new LocalData(options.data, options.draft);
-    RunDraft draft = data.suit(options.draft);
+    RunDraft draft = brief(data.suit(options.draft));
     TrainingRun.Builder run = Federation.withPartners(draft, Optional.empty()).complete();
     List<AgentData> shares = data.share(run.build());
     options.report.ifPresent(ReportFile::checkWritable);
@@ -89,6 +99,21 @@ public final class Demo {
           }
         },
         () -> say("%nStopped. The same command with --dir %s resumes the run.", options.directory));
+  }
+
+  /** Unless somebody has chosen its rounds, a run on the usual digits ends when it stalls. */
+  private RunDraft brief(RunDraft draft) {
+    if (!options.areDigits || draft.hasNoise() || options.draft.text("rounds").isPresent()) {
+      return draft;
+    }
+    RunDraft brief =
+        draft.orElse("evaluation.patience", "10").orElse("pruning.importance", "last-round");
+    try {
+      Federation.withPartners(brief, Optional.empty()).complete();
+      return brief;
+    } catch (UserError e) {
+      return draft; // some policies need all rounds
+    }
   }
 
   private void warnOfFewSamples(List<AgentData> shares, int batch) {
@@ -130,6 +155,10 @@ public final class Demo {
             ? "The run is private: nobody can read a single agent's update, only their sum."
             : "The run is open: who reads the log can read every agent's update. --privacy hides"
                 + " them.");
+    int patience = defined.definition().getEvaluation().getPatience();
+    if (patience > 0) {
+      say("It ends early once %d rounds bring no better accuracy.", patience);
+    }
     if (defined.hasNoise()) {
       Protection.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
@@ -143,7 +172,21 @@ public final class Demo {
       Summary summary = Summary.of(view);
       summary.print(view, out);
       options.report.ifPresent(file -> ReportFile.write(file, summary.json(view, data.toString())));
+      verify(log, defined);
       printCommands(defined);
+    }
+  }
+
+  private void verify(Log log, RunDefinition run) throws InterruptedException {
+    try (KafkaEvidence evidence = new KafkaEvidence(log)) {
+      Verification result =
+          new RunVerifier(evidence, run, RunVerifier.Options.all(), _ -> {}).verify();
+      Failures.throwIf(
+          result.violation(),
+          fault -> UserError.failed("The run is NOT verified: " + fault.getMessage()));
+      say(
+          "%nVerified: %s recomputed from the log, bit for bit.",
+          Figures.count(result.updates(), "update"));
     }
   }
 
