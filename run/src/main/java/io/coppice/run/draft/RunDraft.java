@@ -76,7 +76,7 @@ public final class RunDraft {
           new Choice("training.learning-rate", "0.1", "the most that a record adds"),
           new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
           new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"),
-          new Choice("training.server-learning-rate", "0.01", "small steps suit noise"));
+          new Choice("training.server-learning-rate", "0.007", "small steps suit noise"));
 
   /**
    * @param place start of messages about it, such as the line in a file
