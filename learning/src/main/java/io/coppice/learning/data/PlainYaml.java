@@ -1,11 +1,25 @@
 package io.coppice.learning.data;
 
+import static java.util.Map.entry;
+
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
 
 /** Reads YAML files without features that nobody needs for settings. */
 public final class PlainYaml {
+
+  private static final List<Map.Entry<String, String>> ADVICE =
+      List.of(
+          entry("^Number of aliases", "it repeats a list or group by its name; write it out"),
+          entry("^Nesting|exceeds the limit", "it is too long, or too deeply nested"),
+          entry("^special characters|^java", "it is not text in UTF-8"),
+          entry("\\(TAB\\)", "indent with spaces, not with tabs"),
+          entry("quoted scalar", "close each quotation mark, and write a backslash twice"),
+          entry("flow", "a bracket or a comma is missing"));
 
   private PlainYaml() {}
 
@@ -21,11 +35,13 @@ public final class PlainYaml {
 
   /** What is wrong with a file, without its name and without a full stop. */
   public static String problem(YAMLException e) {
-    if (e instanceof MarkedYAMLException marked) {
-      return marked.getProblem();
-    }
-    return e.getMessage().startsWith("Number of aliases")
-        ? "it repeats a list or group by its name; write it out"
-        : e.getMessage().lines().findFirst().orElse("");
+    // The parser's words mean nothing to people, and may quote the file.
+    String found =
+        e instanceof MarkedYAMLException at ? at.getContext() + at.getProblem() : e.getMessage();
+    return ADVICE.stream()
+        .filter(kind -> Pattern.compile(kind.getKey()).matcher(found).find())
+        .map(Map.Entry::getValue)
+        .findFirst()
+        .orElse("check the indentation, and put values with special characters in quotes");
   }
 }

@@ -19,6 +19,7 @@ import java.util.Objects;
 import java.util.Optional;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.constructor.SafeConstructor;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
 
 /**
@@ -106,8 +107,10 @@ record TableOptions(
     } catch (JsonMappingException e) {
       throw new DataFormatException(e, "%s: %s", file, problem(e));
     } catch (YAMLException e) {
+      String line =
+          e instanceof MarkedYAMLException at ? ":" + (at.getProblemMark().getLine() + 1) : "";
       throw new DataFormatException(
-          e, "%s cannot be read as YAML: %s.", file, PlainYaml.problem(e));
+          e, "%s%s cannot be read as YAML: %s.", file, line, PlainYaml.problem(e));
     } catch (IOException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     } catch (IllegalArgumentException e) {

@@ -44,7 +44,7 @@ final class TableReader {
       }
 
     } catch (CsvParseException e) {
-      throw new DataFormatException(e, file + ": " + sentence(e));
+      throw refusal(file, e);
     } catch (UncheckedIOException e) {
       throw DataFormatException.unreadable(file.toString(), e.getCause());
     } catch (IOException e) {
@@ -63,9 +63,19 @@ final class TableReader {
             TextFile.open(file, options.encoding().map(Charset::forName)), options, notes);
   }
 
-  private static String sentence(Throwable e) {
-    Throwable cause = e.getCause() == null ? e : e.getCause();
-    return cause.getMessage() + (cause.getMessage().endsWith(".") ? "" : ".");
+  /** The parser wraps every failure, and says in which line its row starts. */
+  private static DataFormatException refusal(Path file, CsvParseException e) {
+    String line = e.getMessage().replaceFirst("(?s).*?(?:line (\\d+).*|$)", "$1");
+    return switch (e.getCause()) {
+      case DataFormatException own -> own;
+      case OutOfMemoryError memory -> DataFormatException.tooLarge(file.toString(), memory);
+      case null, default ->
+          new DataFormatException(
+              e,
+              "%s:%s has too many cells, or one that is too long; is a quotation mark not closed?",
+              file,
+              line.isEmpty() ? "1" : line);
+    };
   }
 
   private static void row(Line line, TableLayout layout, Table table) {

@@ -138,7 +138,20 @@ class TablesTest {
     assertOptionsRefused("encoding: none", ": There is no encoding none; write UTF-8,");
     assertOptionsRefused("separator: ab", ": separator must be a single character or the word tab");
     assertOptionsRefused("- label", " must hold options, such as 'label: species'.");
-    assertOptionsRefused("label: [", " cannot be read as YAML: ");
+    assertOptionsRefused("label: [", ":1 cannot be read as YAML: a bracket or a comma is missing.");
+    assertOptionsRefused("keep:\n\t- a", ":2 cannot be read as YAML: indent with spaces, not with");
+    assertOptionsRefused("label: 'a", " as YAML: close each quotation mark, and write a backslash");
+    assertOptionsRefused("label: a: b", " as YAML: check the indentation, and put values with");
+    assertOptionsRefused("label: !a b", " as YAML: check the indentation, and put values with");
+    assertOptionsRefused("label: \1", "data.yaml cannot be read as YAML: it is not text in UTF-8.");
+    assertOptionsRefused("[".repeat(99), " as YAML: it is too long, or too deeply nested.");
+  }
+
+  @Test
+  void aRowThatIsTooLongIsNamedInOurOwnWords() {
+    assertThatThrownBy(() -> read("a,label\n1,2\n" + ",".repeat(20_000)))
+        .hasMessageEndingWith(
+            "a.csv:3 has too many cells, or one that is too long; is a quotation mark not closed?");
   }
 
   private void assertOptionsRefused(String options, String message) throws IOException {

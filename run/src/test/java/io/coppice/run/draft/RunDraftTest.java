@@ -111,7 +111,7 @@ class RunDraftTest {
       textBlock =
           """
           5                                      | f:1:1: A run definition must be a group of settings, such as 'rounds: 100'.
-          {rounds: 3                             | f:1:11: This cannot be read as YAML: expected ',' or '}', but got <stream end>.
+          {rounds: 3                             | f:1:11: This cannot be read as YAML: a bracket or a comma is missing.
           {{a: 1}: 2}                            | f:1:2: A key must be a word.
           {rounds: null}                         | f:1:2: rounds has no value: give it one, or leave it out.
           {run: A}                               | f:1:7: run is A; it must be 1 to 64 of a-z, 0-9 and '-'.
