@@ -96,6 +96,7 @@ final class LocalWork implements AutoCloseable {
    */
   ClientUpdate train(RunModel model, boolean upload, TimeLimit limit) throws InterruptedException {
     if (run.hasNoise()) {
+      steps = training.getLocalSteps(); // its one step is never cut short
       return device.train(run, trainer -> RecordWork.train(run, model, data.train(), trainer));
     }
     int round = model.nextRound();
