@@ -76,7 +76,9 @@ def attacks(evil):
         "log-filler": (4, lambda c: evil.ask(c, "POST", "/v1/login?" + "a" * 100_000, "\0\nx\ny", Authorization="")),
         "blocked-readers": (300, lambda c: evil.ask(c, "GET", "/v1/records?from=updates-0@0&wait=0")),
         "requests": (32, lambda c: evil.ask(c, "GET", "/v1/partners")),
-        "writes": (32, lambda c: evil.write(c, str(uuid.uuid4()), **{"Coppice-Repeated": "true"})),
+        "connections": (32, lambda c: (evil.ask(c, "GET", "/v1/log"), c.close())),
+        "writes": (32, lambda c: evil.write(c, str(uuid.uuid4()))),
+        "repeated-writes": (32, lambda c: evil.write(c, str(uuid.uuid4()), **{"Coppice-Repeated": "true"})),
         "large-writes": (8, lambda c: evil.write(c, "y" * 800_000)),
         "large-reads": (8, lambda c: evil.ask(c, "GET", f"/v1/records?from={evil.metrics}@0&wait=0")),
         "unread-answers": (4, lambda c: evil.leave_open(

@@ -70,6 +70,10 @@ final class Gate implements NettyServerCustomizer {
   private static final long SIGNATURE = 40_000_000;
   private static final long TURN = 20_000_000;
   private static final long BYTE = 50;
+
+  /** For a repeated commit, which the relay looks for in the log. */
+  private static final long SEARCH = 200_000_000;
+
   private static final int CORES = Runtime.getRuntime().availableProcessors();
 
   /** TLS and HTTP have too many ways to waste time for a price each, so reads are measured. */
@@ -225,6 +229,7 @@ final class Gate implements NettyServerCustomizer {
       head = request;
       body = new ByteArrayOutputStream();
       boolean wasStranger = client == address;
+      boolean isPost = head.method() == HttpMethod.POST;
       String forwarded =
           tls.isEmpty() ? String.join(",", head.headers().getAll("X-Forwarded-For")) : "";
       String last = forwarded.substring(forwarded.lastIndexOf(',') + 1);
@@ -237,18 +242,25 @@ final class Gate implements NettyServerCustomizer {
       if (client.isTooFarBehind()) {
         channel.close();
       } else if (client.pool == strangers) {
-        pay(head.method() == HttpMethod.POST ? SIGNATURE : TURN);
+        pay(isPost ? SIGNATURE : TURN);
       } else {
-        if (wasStranger) {
-          // Partners may share an address, and some open a connection for each request.
-          synchronized (Gate.this) {
-            address.due -= paid;
-            paid = 0;
-          }
-        }
-        pay(wasStranger ? 2 * TURN : TURN);
+        long price = head.headers().contains(RelayClient.REPEATED_HEADER) && isPost ? SEARCH : TURN;
+        pay(price + (wasStranger ? takeOverHandshake() : 0));
       }
       return REQUEST.matcher(head.method() + " " + head.uri()).matches();
+    }
+
+    /**
+     * Returns a partner's price for a new connection. Partners may share an address, and some open
+     * a connection for each request. So both pay less than a stranger, unless the partner floods.
+     */
+    private long takeOverHandshake() {
+      synchronized (Gate.this) {
+        boolean floods = client.due - System.nanoTime() > SLACK / 10;
+        address.due -= floods ? 0 : paid;
+        paid = 0;
+        return floods ? HANDSHAKE : TURN;
+      }
     }
 
     /** Keeps one byte more than is allowed, so {@link Request} can refuse it with a sentence. */
@@ -325,8 +337,8 @@ final class Gate implements NettyServerCustomizer {
         if (fits) {
           client.bytes += more;
           bytes += more;
-          pay(more * BYTE);
         }
+        pay(more * BYTE); // a refused answer has been read, too
         return fits;
       }
     }
