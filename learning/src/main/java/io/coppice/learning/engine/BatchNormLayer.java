@@ -1,6 +1,7 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.nn.LayerSpec;
+import java.util.function.DoubleUnaryOperator;
 
 /**
  * Batch normalisation, by the batch's statistics in training and by the running ones in inference.
@@ -42,8 +43,9 @@ final class BatchNormLayer extends NormLayer {
       double variance = runningVariance[c];
       mean[c] = runningMean[c];
       if (training) {
-        mean[c] = (float) mean(c);
-        variance = variance(c);
+        float centre = (float) mean(c, x -> x);
+        mean[c] = centre;
+        variance = mean(c, x -> (double) ((float) x - centre) * ((float) x - centre));
         double unbiased = variance * count() / (count() - 1);
         runningMean[c] = moved(runningMean[c], mean[c]);
         runningVariance[c] = moved(runningVariance[c], unbiased);
@@ -57,29 +59,14 @@ final class BatchNormLayer extends NormLayer {
     return (float) ((1 - spec.momentum()) * running + spec.momentum() * batch);
   }
 
-  private double mean(int c) {
+  private double mean(int c, DoubleUnaryOperator of) {
     FeatureMaps in = in();
     double sum = 0;
     for (int y = 0; y < in.shape().height(); y++) {
       for (int x = 0; x < in.shape().width(); x++) {
         int p = in.row(c, y) + x * in.batch();
         for (int n = 0; n < in.samples(); n++) {
-          sum += in.values()[p + n];
-        }
-      }
-    }
-    return sum / count();
-  }
-
-  private double variance(int c) {
-    FeatureMaps in = in();
-    double sum = 0;
-    for (int y = 0; y < in.shape().height(); y++) {
-      for (int x = 0; x < in.shape().width(); x++) {
-        int p = in.row(c, y) + x * in.batch();
-        for (int n = 0; n < in.samples(); n++) {
-          double distance = in.values()[p + n] - mean[c];
-          sum += distance * distance;
+          sum += of.applyAsDouble(in.values()[p + n]);
         }
       }
     }

@@ -1,7 +1,5 @@
 package io.coppice.learning.engine;
 
-import io.coppice.learning.kernels.GradientTarget;
-import io.coppice.learning.model.Mask;
 import java.util.List;
 
 /** Chains that read the same maps. Subclasses join their results. */
@@ -62,39 +60,5 @@ abstract class BranchingLayer extends Layer {
       inGradient().copyFrom(branches.getFirst().inGradient());
       branches.stream().skip(1).forEach(branch -> inGradient().add(branch.inGradient()));
     }
-  }
-
-  @Override
-  final void load(float[] parameters, Mask mask) {
-    branches.forEach(branch -> branch.load(parameters, mask));
-  }
-
-  @Override
-  final void store(float[] parameters) {
-    branches.forEach(branch -> branch.store(parameters));
-  }
-
-  @Override
-  final int delta(float[] model, float[] active, int at) {
-    int next = at;
-    for (LayerChain branch : branches) {
-      next = branch.delta(model, active, next);
-    }
-    return next;
-  }
-
-  @Override
-  final void forgetGradients() {
-    branches.forEach(LayerChain::forgetGradients);
-  }
-
-  @Override
-  final void addGradients(GradientTarget target) {
-    branches.forEach(branch -> branch.addGradients(target));
-  }
-
-  @Override
-  public final void close() {
-    branches.forEach(LayerChain::close);
   }
 }

@@ -16,28 +16,14 @@ import java.util.function.Supplier;
 /**
  * Turns specified layers into layers that compute, and converts the maps between them where needed.
  */
-final class ChainBuilder {
+record ChainBuilder(
+    Supplier<Kernels> kernels,
+    KernelPolicy policy,
+    ParameterLayout layout,
+    int samples,
+    boolean training) {
 
   private static final LayerSpec.MaxPool TWO_BY_TWO = new LayerSpec.MaxPool(2);
-
-  private final Supplier<Kernels> kernels;
-  private final KernelPolicy policy;
-  private final ParameterLayout layout;
-  private final int samples;
-  private final boolean training;
-
-  ChainBuilder(
-      Supplier<Kernels> kernels,
-      KernelPolicy policy,
-      ParameterLayout layout,
-      int samples,
-      boolean training) {
-    this.kernels = kernels;
-    this.policy = policy;
-    this.layout = layout;
-    this.samples = samples;
-    this.training = training;
-  }
 
   /** The whole network with its input. */
   LayerChain build(LayerStack stack) {
@@ -90,84 +76,56 @@ final class ChainBuilder {
       boolean rectified =
           spec instanceof LayerSpec.Relu
               && i + 1 < specs.size()
-              && specs.get(i + 1) instanceof LayerSpec.MaxPool pool
-              && isTwoByTwo(pool);
+              && specs.get(i + 1).equals(TWO_BY_TWO);
       if (rectified) {
         i++;
       }
-      Form form = inputForm(specs, i + 1);
-      Layer layer =
-          rectified
-              ? new MaxPool2Layer(kernels, current, form.create(stack.output(i), samples), true)
-              : layer(spec, current, stack.output(i), form);
-      chain.add(layer);
-      current = layer.out();
+      Form form =
+          switch (spec) {
+            case LayerSpec.Linear _ -> Form.TIGHT;
+            case LayerSpec.Weighted _ -> Form.ROUNDED.inStepWith(current);
+            default -> inputForm(specs, i + 1);
+          };
+      FeatureMaps out = form.create(stack.output(i), samples);
+      chain.add(
+          rectified ? new MaxPool2Layer(kernels, current, out, true) : layer(spec, current, out));
+      current = out;
     }
     return new LayerChain(in, chain, current);
   }
 
-  private static boolean isTwoByTwo(LayerSpec.MaxPool pool) {
-    return pool.equals(TWO_BY_TWO);
-  }
-
-  private Layer layer(LayerSpec spec, FeatureMaps in, Shape outShape, Form form) {
+  private Layer layer(LayerSpec spec, FeatureMaps in, FeatureMaps out) {
     return switch (spec) {
-      case LayerSpec.Convolution own ->
-          convolution(own, in, outShape, own.rows(), own.columns(), false);
+      case LayerSpec.Convolution own -> convolution(own, in, out, own.rows(), own.columns());
       case LayerSpec.DepthwiseConvolution own ->
-          convolution(own, in, outShape, own.rows(), own.columns(), true);
-      case LayerSpec.Linear own ->
-          new LinearLayer(
-              kernels,
-              in,
-              Form.TIGHT.create(outShape, samples),
-              tensor(own.name(), Role.WEIGHT),
-              bias(own),
-              policy,
-              training);
+          convolution(own, in, out, own.rows(), own.columns());
+      case LayerSpec.Linear own -> new LinearLayer(this, own, in, out);
       case LayerSpec.BatchNorm own ->
-          new BatchNormLayer(
-              own, in, form.create(outShape, samples), tensor(own.name(), Role.WEIGHT).offset());
+          new BatchNormLayer(own, in, out, tensor(own.name(), Role.WEIGHT).offset());
       case LayerSpec.LayerNorm own ->
-          new SampleNormLayer(
-              in,
-              form.create(outShape, samples),
-              tensor(own.name(), Role.WEIGHT),
-              1,
-              own.epsilon());
+          new SampleNormLayer(in, out, tensor(own.name(), Role.WEIGHT), 1, own.epsilon());
       case LayerSpec.GroupNorm own ->
           new SampleNormLayer(
-              in,
-              form.create(outShape, samples),
-              tensor(own.name(), Role.WEIGHT),
-              own.groups(),
-              own.epsilon());
-      case LayerSpec.Scaling own -> new ScalingLayer(own, in, form.create(outShape, samples));
-      case LayerSpec.Activation own -> new ActivationLayer(own, in, form.create(outShape, samples));
-      case LayerSpec.Relu _ -> new ReluLayer(kernels, in, form.create(outShape, samples));
-      case LayerSpec.MaxPool own ->
-          isTwoByTwo(own)
-              ? new MaxPool2Layer(kernels, in, form.create(outShape, samples), false)
-              : new MaxPoolLayer(own, in, form.create(outShape, samples));
-      case LayerSpec.AveragePool own ->
-          new AveragePoolLayer(own, in, form.create(outShape, samples));
-      case LayerSpec.GlobalAveragePool _ ->
-          new AveragePoolLayer(wholeMaps(in.shape()), in, form.create(outShape, samples));
-      case LayerSpec.Rearrangement own ->
-          new RearrangementLayer(own, in, form.create(outShape, samples));
-      case LayerSpec.Branching own -> {
-        List<LayerChain> branches =
-            own.stacks(in.shape()).stream().map(branch -> build(branch, in)).toList();
-        FeatureMaps out = form.create(outShape, samples);
-        yield switch (own) {
-          case LayerSpec.Residual _ -> new ResidualLayer(in, out, branches);
-          case LayerSpec.Gated _ -> new GatedLayer(in, out, branches);
-          case LayerSpec.Concatenation _ -> new ConcatenationLayer(in, out, branches);
-        };
-      }
+              in, out, tensor(own.name(), Role.WEIGHT), own.groups(), own.epsilon());
+      case LayerSpec.Scaling own -> new ScalingLayer(own, in, out);
+      case LayerSpec.Activation own -> new ActivationLayer(own, in, out);
+      case LayerSpec.Relu _ -> new ReluLayer(kernels, in, out);
+      case LayerSpec.MaxPool own when own.equals(TWO_BY_TWO) ->
+          new MaxPool2Layer(kernels, in, out, false);
+      case LayerSpec.MaxPool own -> new MaxPoolLayer(own, in, out);
+      case LayerSpec.AveragePool own -> new AveragePoolLayer(own, in, out);
+      case LayerSpec.GlobalAveragePool _ -> new AveragePoolLayer(wholeMaps(in.shape()), in, out);
+      case LayerSpec.Rearrangement own -> new RearrangementLayer(own, in, out);
+      case LayerSpec.Residual own -> new ResidualLayer(in, out, branches(own, in));
+      case LayerSpec.Gated own -> new GatedLayer(in, out, branches(own, in));
+      case LayerSpec.Concatenation own -> new ConcatenationLayer(in, out, branches(own, in));
       case LayerSpec.Flatten _ ->
           throw new IllegalArgumentException("Flattening needs no computation.");
     };
+  }
+
+  private List<LayerChain> branches(LayerSpec.Branching block, FeatureMaps in) {
+    return block.stacks(in.shape()).stream().map(branch -> build(branch, in)).toList();
   }
 
   private static LayerSpec.AveragePool wholeMaps(Shape in) {
@@ -176,29 +134,14 @@ final class ChainBuilder {
   }
 
   private Layer convolution(
-      LayerSpec.Weighted spec,
-      FeatureMaps in,
-      Shape out,
-      Axis rows,
-      Axis columns,
-      boolean depthwise) {
-    Window window = new Window(in.shape().channels(), out.channels(), rows, columns, depthwise);
-    return new ConvolutionLayer(
-        kernels,
-        in,
-        Form.ROUNDED.inStepWith(in).create(out, samples),
-        tensor(spec.name(), Role.WEIGHT),
-        bias(spec),
-        window,
-        policy);
+      LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out, Axis rows, Axis columns) {
+    boolean depthwise = spec instanceof LayerSpec.DepthwiseConvolution;
+    Window window =
+        new Window(in.shape().channels(), out.shape().channels(), rows, columns, depthwise);
+    return new ConvolutionLayer(this, spec, in, out, window);
   }
 
-  /** Null for a layer without a bias. */
-  private ParameterTensor bias(LayerSpec.Weighted spec) {
-    return spec.bias() ? tensor(spec.name(), Role.BIAS) : null;
-  }
-
-  private ParameterTensor tensor(String layer, Role role) {
+  ParameterTensor tensor(String layer, Role role) {
     return layout.find(layer, role).orElseThrow();
   }
 }

@@ -6,7 +6,6 @@ import io.coppice.learning.kernels.Sweep;
 import io.coppice.learning.kernels.Taps;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -20,8 +19,7 @@ final class Convolution implements WeightComputation {
   /** From this density on, gradients from patches cost no more than those by active weights. */
   private static final double PATCHES_FROM = 0.2;
 
-  private final Supplier<Kernels> kernels;
-  private final Layer layer;
+  private final WeightedLayer layer;
   private final Window window;
 
   /** The input offsets of an output's weights, pruned or not. Null if only active ones are used. */
@@ -63,8 +61,8 @@ final class Convolution implements WeightComputation {
   /**
    * @param sparse whether the forward pass uses the active weights only
    */
-  Convolution(Supplier<Kernels> kernels, Layer layer, Window window, boolean sparse) {
-    this.kernels = kernels;
+  Convolution(WeightedLayer layer, Window window, boolean sparse) {
+
     this.layer = layer;
     this.window = window;
     FeatureMaps in = layer.in();
@@ -94,7 +92,7 @@ final class Convolution implements WeightComputation {
       return new AllWeightGradients(
           window.weights(), target -> weightGradients(allTaps, target), weight -> weight);
     }
-    PatchGradients patches = new PatchGradients(kernels, layer, window);
+    PatchGradients patches = new PatchGradients(layer, window);
     return new AllWeightGradients(patches.size(), patches::compute, patches::index);
   }
 
@@ -238,7 +236,7 @@ final class Convolution implements WeightComputation {
     if (phases != null) {
       phases.split(layer.in());
     }
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     float[] out = layer.out().values();
     int origin = layer.out().row(0, 0);
     if (isSparse()) {
@@ -254,7 +252,7 @@ final class Convolution implements WeightComputation {
     if (layer.inGradient() != null) {
       if (fromPatches) {
         if (inputGradient == null) {
-          inputGradient = new InputGradient(kernels, layer, window);
+          inputGradient = new InputGradient(layer, window);
         }
         inputGradient.compute(allWeights());
       } else {
@@ -282,7 +280,7 @@ final class Convolution implements WeightComputation {
     Sweep sweep =
         new Sweep(
             forward.rows(), forward.runLength(), forward.inPitch(), by.rowPitch(), by.planePitch());
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     now.correlateGradient(
         of, inputValues(), inputOrigin(), by.values(), by.row(0, 0), sweep, target);
   }
@@ -295,7 +293,7 @@ final class Convolution implements WeightComputation {
       moved[k] = values[transposedIndices[k]];
     }
     FeatureMaps to = layer.inGradient();
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     if (phaseGradients == null) {
       now.correlate(
           transposed, null, by.values(), by.row(0, 0), to.values(), to.row(0, 0), backward);

@@ -1,8 +1,6 @@
 package io.coppice.learning.engine;
 
-import io.coppice.learning.kernels.Kernels;
-import io.coppice.learning.model.ParameterTensor;
-import java.util.function.Supplier;
+import io.coppice.learning.nn.LayerSpec;
 
 /**
  * A convolution. Depthwise ones are always sparse: as dense ones they would mostly multiply by
@@ -11,19 +9,15 @@ import java.util.function.Supplier;
 final class ConvolutionLayer extends WeightedLayer {
 
   private final Window window;
-  private final KernelPolicy policy;
 
   ConvolutionLayer(
-      Supplier<Kernels> kernels,
+      ChainBuilder builder,
+      LayerSpec.Weighted spec,
       FeatureMaps in,
       FeatureMaps out,
-      ParameterTensor weight,
-      ParameterTensor bias,
-      Window window,
-      KernelPolicy policy) {
-    super(kernels, in, out, weight, bias);
+      Window window) {
+    super(builder, spec, in, out);
     this.window = window;
-    this.policy = policy;
   }
 
   @Override
@@ -32,11 +26,12 @@ final class ConvolutionLayer extends WeightedLayer {
   }
 
   @Override
-  WeightComputation choose(WeightComputation used, double density) {
-    boolean sparse = window.depthwise() || policy.isSparse(density);
-    if (used != null && used.isSparse() == sparse) {
-      return used;
-    }
-    return new Convolution(kernels(), this, window, sparse);
+  boolean isSparse(boolean preferred) {
+    return window.depthwise() || preferred;
+  }
+
+  @Override
+  WeightComputation newComputation(boolean sparse) {
+    return new Convolution(this, window, sparse);
   }
 }

@@ -5,7 +5,6 @@ import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.kernels.Rows;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -26,8 +25,7 @@ final class DenseLinear implements WeightComputation {
   private static final boolean HAS_ND4J =
       DenseLinear.class.getResource("/org/nd4j/linalg/factory/Nd4j.class") != null;
 
-  private final Supplier<Kernels> kernels;
-  private final Layer layer;
+  private final WeightedLayer layer;
   private final int rows;
   private final int columns;
   private final int batch;
@@ -65,8 +63,8 @@ final class DenseLinear implements WeightComputation {
   /** Null unless ND4J computes the forward pass. */
   private final NativeProduct product;
 
-  DenseLinear(Supplier<Kernels> kernels, Layer layer, LinearGradients allGradients) {
-    this.kernels = kernels;
+  DenseLinear(WeightedLayer layer, LinearGradients allGradients) {
+
     this.layer = layer;
     this.allGradients = allGradients;
     this.rows = layer.out().shape().channels();
@@ -142,7 +140,7 @@ final class DenseLinear implements WeightComputation {
     if (product == null) {
       Arrays.fill(y, 0f);
       Rows all = new Rows(weights, 0, pitch);
-      kernels.get().addProduct(all, rows, columnStarts, columns, in, 0, sums, batch);
+      layer.kernels().addProduct(all, rows, columnStarts, columns, in, 0, sums, batch);
     } else {
       product.compute(in, columns * batch, y);
     }
@@ -220,7 +218,7 @@ final class DenseLinear implements WeightComputation {
 
     /** For each list, adds rows of {@code in} times its gradients to a row of sums. */
     void addRuns(float[] in, int p, float[] sums, int o, int length) {
-      Kernels now = kernels.get();
+      Kernels now = layer.kernels();
       for (int list = 0; list < lists; list++) {
         if (ends[list] < ends[list + 1]) {
           now.addRuns(

@@ -2,7 +2,6 @@ package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
 import java.util.Arrays;
-import java.util.function.Supplier;
 
 /**
  * The input gradient of a convolution. Every output pixel adds its channels' weights, times their
@@ -11,8 +10,7 @@ import java.util.function.Supplier;
  */
 final class InputGradient {
 
-  private final Supplier<Kernels> kernels;
-  private final Layer layer;
+  private final WeightedLayer layer;
   private final Window window;
 
   /** {@code [output][row][column][input]}, with zeros after every row. */
@@ -35,8 +33,8 @@ final class InputGradient {
   private final float[] gradients;
   private final int[] counts;
 
-  InputGradient(Supplier<Kernels> kernels, Layer layer, Window window) {
-    this.kernels = kernels;
+  InputGradient(WeightedLayer layer, Window window) {
+
     this.layer = layer;
     this.window = window;
     int inputs = window.inputs();
@@ -105,7 +103,7 @@ final class InputGradient {
   }
 
   private void add(int y) {
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     int samples = layer.in().samples();
     int patchPitch = window.columns().stride() * window.inputs();
     for (int pixel = 0; pixel < counts.length; pixel++) {

@@ -2,6 +2,7 @@ package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.GradientTarget;
 import io.coppice.learning.model.Mask;
+import java.util.Optional;
 
 /** A layer of a {@link Network}, bound to the feature maps that it reads and writes. */
 abstract class Layer implements AutoCloseable {
@@ -80,6 +81,11 @@ abstract class Layer implements AutoCloseable {
 
   /** Adds the gradients summed so far to the target, and forgets them. */
   void addGradients(GradientTarget target) {}
+
+  /** How it computes its weights; empty if they cannot be pruned. */
+  Optional<Network.LayerChoice> choice(Mask mask) {
+    return Optional.empty();
+  }
 
   @Override
   public void close() {}

@@ -1,12 +1,10 @@
 package io.coppice.learning.engine;
 
-import io.coppice.learning.kernels.GradientTarget;
-import io.coppice.learning.model.Mask;
 import java.util.List;
 import java.util.stream.Stream;
 
 /** Layers one after another. The output of an empty chain is its input, possibly flattened. */
-final class LayerChain implements AutoCloseable {
+final class LayerChain {
 
   private final FeatureMaps in;
   private final List<Layer> layers;
@@ -80,14 +78,18 @@ final class LayerChain implements AutoCloseable {
   }
 
   private static boolean learns(Layer layer) {
-    return switch (layer) {
-      case WeightedLayer _, NormLayer _ -> true;
-      case BranchingLayer block ->
-          block.branches().stream()
-              .flatMap(branch -> branch.layers.stream())
-              .anyMatch(LayerChain::learns);
-      default -> false;
-    };
+    return within(layer).anyMatch(one -> one instanceof WeightedLayer || one instanceof NormLayer);
+  }
+
+  /** All layers that have no branches, in the order of their parameters. */
+  Stream<Layer> leaves() {
+    return layers.stream().flatMap(LayerChain::within);
+  }
+
+  private static Stream<Layer> within(Layer layer) {
+    return layer instanceof BranchingLayer block
+        ? block.branches().stream().flatMap(LayerChain::leaves)
+        : Stream.of(layer);
   }
 
   void forward(boolean training) {
@@ -100,48 +102,5 @@ final class LayerChain implements AutoCloseable {
     for (int i = layers.size() - 1; i >= 0; i--) {
       layers.get(i).backward(step);
     }
-  }
-
-  void load(float[] parameters, Mask mask) {
-    layers.forEach(layer -> layer.load(parameters, mask));
-  }
-
-  void store(float[] parameters) {
-    layers.forEach(layer -> layer.store(parameters));
-  }
-
-  /** As {@link Layer#delta}. */
-  int delta(float[] model, float[] active, int at) {
-    int next = at;
-    for (Layer layer : layers) {
-      next = layer.delta(model, active, next);
-    }
-    return next;
-  }
-
-  void forgetGradients() {
-    layers.forEach(Layer::forgetGradients);
-  }
-
-  void addGradients(GradientTarget target) {
-    layers.forEach(layer -> layer.addGradients(target));
-  }
-
-  /** All layers with a weight, including those of blocks, in the order of the parameters. */
-  Stream<WeightedLayer> weighted() {
-    return layers.stream()
-        .flatMap(
-            layer ->
-                switch (layer) {
-                  case WeightedLayer own -> Stream.of(own);
-                  case BranchingLayer block ->
-                      block.branches().stream().flatMap(LayerChain::weighted);
-                  default -> Stream.<WeightedLayer>empty();
-                });
-  }
-
-  @Override
-  public void close() {
-    layers.forEach(Layer::close);
   }
 }

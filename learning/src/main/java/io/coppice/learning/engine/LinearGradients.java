@@ -1,11 +1,9 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.GradientTarget;
-import io.coppice.learning.kernels.Kernels;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.Supplier;
 
 /**
  * The gradients of all weights of a linear layer, active or not, summed over the steps of a round.
@@ -22,7 +20,7 @@ final class LinearGradients {
   /** Columns that are computed at a time. Their inputs stay in the first-level cache. */
   private static final int WIDTH = 64;
 
-  private final Supplier<Kernels> kernels;
+  private final WeightedLayer layer;
   private final int rows;
   private final int columns;
 
@@ -36,12 +34,12 @@ final class LinearGradients {
 
   private final List<float[]> outGradients = new ArrayList<>();
 
-  LinearGradients(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out) {
-    this.kernels = kernels;
-    this.rows = out.shape().channels();
-    this.columns = in.shape().channels();
-    this.samples = in.samples();
-    this.batch = in.batch();
+  LinearGradients(WeightedLayer layer) {
+    this.layer = layer;
+    this.rows = layer.out().shape().channels();
+    this.columns = layer.in().shape().channels();
+    this.samples = layer.in().samples();
+    this.batch = layer.in().batch();
   }
 
   /**
@@ -87,7 +85,9 @@ final class LinearGradients {
       for (int row = 0; row < rows; row++) {
         if (ends[row] > row * all) {
           Arrays.fill(sums, 0f);
-          kernels.get().addRuns(places, gradients, row * all, ends[row], block, 0, sums, 0, WIDTH);
+          layer
+              .kernels()
+              .addRuns(places, gradients, row * all, ends[row], block, 0, sums, 0, WIDTH);
           target.add(offset + row * columns + column, sums, length);
         }
       }

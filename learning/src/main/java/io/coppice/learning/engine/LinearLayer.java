@@ -1,29 +1,17 @@
 package io.coppice.learning.engine;
 
-import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.kernels.SparseMatrix;
-import io.coppice.learning.model.ParameterTensor;
-import java.util.function.Supplier;
+import io.coppice.learning.nn.LayerSpec;
 
 /** A linear layer. It is always dense if a sparse matrix cannot have that many columns. */
 final class LinearLayer extends WeightedLayer {
 
-  private final KernelPolicy policy;
-
   /** Null in a network that only infers. */
   private final LinearGradients allGradients;
 
-  LinearLayer(
-      Supplier<Kernels> kernels,
-      FeatureMaps in,
-      FeatureMaps out,
-      ParameterTensor weight,
-      ParameterTensor bias,
-      KernelPolicy policy,
-      boolean training) {
-    super(kernels, in, out, weight, bias);
-    this.policy = policy;
-    this.allGradients = training ? new LinearGradients(kernels, in, out) : null;
+  LinearLayer(ChainBuilder builder, LayerSpec.Linear spec, FeatureMaps in, FeatureMaps out) {
+    super(builder, spec, in, out);
+    this.allGradients = builder.training() ? new LinearGradients(this) : null;
   }
 
   @Override
@@ -32,14 +20,12 @@ final class LinearLayer extends WeightedLayer {
   }
 
   @Override
-  WeightComputation choose(WeightComputation used, double density) {
-    boolean sparse =
-        in().shape().channels() <= SparseMatrix.MAX_COLUMNS && policy.isSparse(density);
-    if (used != null && used.isSparse() == sparse) {
-      return used;
-    }
-    return sparse
-        ? new SparseLinear(kernels(), this, allGradients)
-        : new DenseLinear(kernels(), this, allGradients);
+  boolean isSparse(boolean preferred) {
+    return in().shape().channels() <= SparseMatrix.MAX_COLUMNS && preferred;
+  }
+
+  @Override
+  WeightComputation newComputation(boolean sparse) {
+    return sparse ? new SparseLinear(this, allGradients) : new DenseLinear(this, allGradients);
   }
 }

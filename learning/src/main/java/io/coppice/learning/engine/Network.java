@@ -1,5 +1,7 @@
 package io.coppice.learning.engine;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import io.coppice.learning.kernels.GradientTarget;
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.model.Mask;
@@ -32,6 +34,7 @@ public final class Network implements AutoCloseable {
   private final LayerStack stack;
   private final int batch;
   private final LayerChain layers;
+  private final List<Layer> leaves;
   private final boolean training;
   private Mask mask;
 
@@ -41,13 +44,12 @@ public final class Network implements AutoCloseable {
       KernelPolicy policy,
       Supplier<Kernels> kernels,
       boolean training) {
-    if (batch < 1) {
-      throw new IllegalArgumentException("A batch needs at least 1 sample, not " + batch + ".");
-    }
+    checkArgument(batch >= 1, "A batch needs at least 1 sample, not %d.", batch);
     this.stack = stack;
     this.batch = batch;
     this.training = training;
     this.layers = new ChainBuilder(kernels, policy, stack.layout(), batch, training).build(stack);
+    this.leaves = layers.leaves().toList();
     if (training) {
       layers.connect(null);
     }
@@ -90,22 +92,21 @@ public final class Network implements AutoCloseable {
    * @throws IllegalArgumentException if parameters or mask belong to another model
    */
   public void load(float[] parameters, Mask wanted) {
-    if (parameters.length != layout().size()) {
-      throw new IllegalArgumentException(
-          String.format(
-              "The network has %d parameters, not %d.", layout().size(), parameters.length));
-    }
-    if (!wanted.layout().equals(layout())) {
-      throw new IllegalArgumentException("The mask belongs to another model.");
-    }
-    layers.forgetGradients();
-    layers.load(parameters, wanted);
+    int size = layout().size();
+    checkArgument(
+        parameters.length == size,
+        "The network has %d parameters, not %d.",
+        size,
+        parameters.length);
+    checkArgument(wanted.layout().equals(layout()), "The mask belongs to another model.");
+    leaves.forEach(Layer::forgetGradients);
+    leaves.forEach(layer -> layer.load(parameters, wanted));
     mask = wanted;
   }
 
   /** Writes the active parameters to their places in layout order. Pruned ones stay as they are. */
   public void store(float[] parameters) {
-    layers.store(parameters);
+    leaves.forEach(layer -> layer.store(parameters));
   }
 
   /**
@@ -115,20 +116,16 @@ public final class Network implements AutoCloseable {
    */
   public float[] activeDelta(float[] model) {
     float[] active = new float[mask.activeParameters()];
-    layers.delta(model, active, 0);
+    int next = 0;
+    for (Layer layer : leaves) {
+      next = layer.delta(model, active, next);
+    }
     return active;
   }
 
   /** How the prunable layers are computed now, in layout order. */
   public List<LayerChoice> choices() {
-    return layers
-        .weighted()
-        .filter(layer -> layer.weight().prunable())
-        .map(
-            layer ->
-                new LayerChoice(
-                    layer.weight().layer(), layer.density(mask), layer.computation().isSparse()))
-        .toList();
+    return leaves.stream().flatMap(layer -> layer.choice(mask).stream()).toList();
   }
 
   /**
@@ -179,11 +176,11 @@ public final class Network implements AutoCloseable {
    */
   public void addGradients(GradientTarget target) {
     requireTraining();
-    layers.addGradients(target);
+    leaves.forEach(layer -> layer.addGradients(target));
   }
 
   @Override
   public void close() {
-    layers.close();
+    leaves.forEach(Layer::close);
   }
 }

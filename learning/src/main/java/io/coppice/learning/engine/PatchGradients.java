@@ -1,7 +1,6 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
-import java.util.function.Supplier;
 
 /**
  * The gradient of all weights of a convolution from patches of its input.
@@ -18,8 +17,7 @@ final class PatchGradients {
   /** Small maps are grouped, so that a sum is not loaded and stored for a handful of pixels. */
   private static final int PIXELS_A_GROUP = 128;
 
-  private final Supplier<Kernels> kernels;
-  private final Layer layer;
+  private final WeightedLayer layer;
   private final Window window;
 
   /** The padded input as {@code [sample][row][column][channel]}. */
@@ -44,8 +42,8 @@ final class PatchGradients {
   private final float[] values;
   private final int[] counts;
 
-  PatchGradients(Supplier<Kernels> kernels, Layer layer, Window window) {
-    this.kernels = kernels;
+  PatchGradients(WeightedLayer layer, Window window) {
+
     this.layer = layer;
     this.window = window;
     FeatureMaps in = layer.in();
@@ -141,7 +139,7 @@ final class PatchGradients {
   }
 
   private void accumulate(int list, int output, float[] target) {
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     int from = list * listSize;
     int origin = output * window.rows().size() * gradientPitch;
     for (int row = 0; row < window.rows().size(); row++) {

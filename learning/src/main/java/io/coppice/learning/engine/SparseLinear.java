@@ -5,13 +5,11 @@ import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.kernels.SparseMatrix;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.function.Supplier;
 
 /** A linear layer with its active weights only. */
 final class SparseLinear implements WeightComputation {
 
-  private final Supplier<Kernels> kernels;
-  private final Layer layer;
+  private final WeightedLayer layer;
   private final int rows;
   private final int columns;
   private final LinearGradients allGradients;
@@ -22,8 +20,8 @@ final class SparseLinear implements WeightComputation {
   /**
    * @param allGradients sums up the gradients of all weights; null in a network that only infers
    */
-  SparseLinear(Supplier<Kernels> kernels, Layer layer, LinearGradients allGradients) {
-    this.kernels = kernels;
+  SparseLinear(WeightedLayer layer, LinearGradients allGradients) {
+
     this.layer = layer;
     this.rows = layer.out().shape().channels();
     this.columns = layer.in().shape().channels();
@@ -68,13 +66,13 @@ final class SparseLinear implements WeightComputation {
 
   @Override
   public void forward(float[] bias) {
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     now.multiply(matrix, bias, layer.in().values(), layer.out().values(), layer.in().batch());
   }
 
   @Override
   public void backward(TrainingStep step) {
-    Kernels now = kernels.get();
+    Kernels now = layer.kernels();
     if (step.collect() == Collect.GRADIENTS) {
       allGradients.record(layer.in(), layer.outGradient());
     }

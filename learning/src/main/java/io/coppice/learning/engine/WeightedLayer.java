@@ -4,8 +4,10 @@ import io.coppice.learning.kernels.GradientTarget;
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.model.ParameterTensor.Role;
+import io.coppice.learning.nn.LayerSpec;
 import java.util.Arrays;
-import java.util.function.Supplier;
+import java.util.Optional;
 
 /**
  * What convolutions and linear layers have in common: a weight and usually a bias. Every new mask
@@ -13,7 +15,7 @@ import java.util.function.Supplier;
  */
 abstract class WeightedLayer extends Layer {
 
-  private final Supplier<Kernels> kernels;
+  private final ChainBuilder builder;
   private final ParameterTensor weight;
 
   /** Null in a layer without a bias. */
@@ -27,50 +29,44 @@ abstract class WeightedLayer extends Layer {
   private Mask mask;
   private WeightComputation computation;
 
-  WeightedLayer(
-      Supplier<Kernels> kernels,
-      FeatureMaps in,
-      FeatureMaps out,
-      ParameterTensor weight,
-      ParameterTensor biasTensor) {
+  WeightedLayer(ChainBuilder builder, LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out) {
     super(in, out);
-    this.kernels = kernels;
-    this.weight = weight;
-    this.biasTensor = biasTensor;
+    this.builder = builder;
+    this.weight = builder.tensor(spec.name(), Role.WEIGHT);
+    this.biasTensor = spec.bias() ? builder.tensor(spec.name(), Role.BIAS) : null;
     this.bias = new float[out.shape().channels()];
     this.biasGradients = new float[bias.length];
   }
 
-  final ParameterTensor weight() {
-    return weight;
+  final Kernels kernels() {
+    return builder.kernels().get();
   }
 
-  final Supplier<Kernels> kernels() {
-    return kernels;
-  }
-
-  /** Null before the first {@link #load} and after {@link #close}. */
-  final WeightComputation computation() {
-    return computation;
+  @Override
+  final Optional<Network.LayerChoice> choice(Mask of) {
+    return Optional.of(new Network.LayerChoice(weight.layer(), density(of), computation.isSparse()))
+        .filter(_ -> weight.prunable());
   }
 
   /** The fraction of the weights that is active. 1 for a weight that cannot be pruned. */
-  final double density(Mask of) {
+  private double density(Mask of) {
     int layer = of.layout().prunable().indexOf(weight);
     return layer < 0 ? 1 : of.density(layer);
   }
 
-  /** The computation for a density: the one in use, if it is of the right kind. */
-  abstract WeightComputation choose(WeightComputation used, double density);
+  /** Whether the layer can compute by its active weights, or must. */
+  abstract boolean isSparse(boolean preferred);
+
+  abstract WeightComputation newComputation(boolean sparse);
 
   @Override
   final void load(float[] parameters, Mask wanted) {
     if (!wanted.equals(mask)) {
-      WeightComputation chosen = choose(computation, density(wanted));
-      if (chosen != computation && computation != null) {
-        computation.close();
+      boolean sparse = isSparse(builder.policy().isSparse(density(wanted)));
+      if (computation == null || computation.isSparse() != sparse) {
+        close();
+        computation = newComputation(sparse);
       }
-      computation = chosen;
       int layer = wanted.layout().prunable().indexOf(weight);
       computation.prune(layer < 0 ? null : wanted.bits(layer));
       mask = wanted;
@@ -115,7 +111,7 @@ abstract class WeightedLayer extends Layer {
     for (int c = 0; c < bias.length; c++) {
       float sum = 0;
       for (int y = 0; y < by.shape().height(); y++) {
-        sum += kernels.get().sum(by.values(), by.row(c, y), by.runLength());
+        sum += kernels().sum(by.values(), by.row(c, y), by.runLength());
       }
       bias[c] -= step.learningRate() * sum;
       biasGradients[c] += step.summand(sum);
