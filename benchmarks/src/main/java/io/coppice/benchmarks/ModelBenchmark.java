@@ -126,7 +126,7 @@ public class ModelBenchmark {
 
   @TearDown
   public void close() {
-    trainer.close();
+
     inference.close();
   }
 }

@@ -233,7 +233,8 @@ final class LocalWork implements AutoCloseable {
           return continues.test(localRound, secondsSince(start.get()));
         };
     long seed = run.definition().getSeed();
-    try (InitialPruner pruner = new InitialPruner(run.architecture(), run.loss(), config)) {
+    InitialPruner pruner = new InitialPruner(run.architecture(), run.loss(), config);
+    try {
       InitialPruner.Result result =
           device.compute(
               () -> {

@@ -30,7 +30,7 @@ import java.util.function.Supplier;
  * caches: the others wait. A trainer's buffers are several times the model, so there are only as
  * many trainers as agents that compute.
  */
-public final class SharedDevice implements AutoCloseable {
+public final class SharedDevice {
 
   /** Long enough for a small network to be measured many times. */
   private static final Duration MEASURING_TIME = Duration.ofMillis(2500);
@@ -173,11 +173,5 @@ public final class SharedDevice implements AutoCloseable {
     } finally {
       measuring.unlock();
     }
-  }
-
-  /** Frees the trainers. No agent may use the device afterwards. */
-  @Override
-  public void close() {
-    idle.clear();
   }
 }

@@ -74,9 +74,8 @@ class MembershipAttackTest {
             .subset(IntStream.range(0, withRecord ? OTHERS + 1 : OTHERS).toArray());
     MaskPublished published = new MaskPublished();
     RunModel model = new RunModel(0, published, Mask.full(run.layout()), new float[size]);
-    try (LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), 1)) {
-      return RecordWork.train(run, model, data, trainer).delta();
-    }
+    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), 1);
+    return RecordWork.train(run, model, data, trainer).delta();
   }
 
   private float[] values(IntegerSum sum) {

@@ -108,8 +108,8 @@ class AgentServiceTest {
             TestRuns.tiny("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     long need = RunMemory.megabytes(stuck);
-    try (SharedDevice small = new SharedDevice(1, () -> (2 * need - 1) << 20);
-        AgentService agent = agent(List.of(), small)) {
+    SharedDevice small = new SharedDevice(1, () -> (2 * need - 1) << 20);
+    try (AgentService agent = agent(List.of(), small)) {
       agent.start();
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
       define("second");

@@ -78,20 +78,19 @@ class ImportanceRoundsTest {
     float[] model = InitialParameters.of(run.architecture(), run.definition().getSeed());
     float[] importance = new float[model.length];
     BatchSequence batches = new BatchSequence(data.size(), run.definition().getSeed(), AGENT);
-    try (LocalTrainer trainer =
-        new LocalTrainer(run.architecture(), run.loss(), training.getBatchSize())) {
-      for (int round = 0; round <= UPLOAD; round++) {
-        LocalUpdate update =
-            trainer.train(
-                data,
-                batches.indices(round, steps, training.getBatchSize()),
-                steps,
-                model,
-                full,
-                run.learningRate(round),
-                round >= firstRound ? importance : null);
-        full.scatterAdd(update.activeDelta(), model);
-      }
+    LocalTrainer trainer =
+        new LocalTrainer(run.architecture(), run.loss(), training.getBatchSize());
+    for (int round = 0; round <= UPLOAD; round++) {
+      LocalUpdate update =
+          trainer.train(
+              data,
+              batches.indices(round, steps, training.getBatchSize()),
+              steps,
+              model,
+              full,
+              run.learningRate(round),
+              round >= firstRound ? importance : null);
+      full.scatterAdd(update.activeDelta(), model);
     }
     return IntStream.range(0, run.shards().count(importance.length))
         .mapToObj(

@@ -41,8 +41,8 @@ class OwnDataTest {
   @Test
   void agentsThatLackClassesTrainOneModel(LocalRing ring) throws Exception {
     RunDefinition run = ring.define(definition());
-    try (SharedDevice device = new SharedDevice(1);
-        AgentRunner first =
+    SharedDevice device = new SharedDevice(1);
+    try (AgentRunner first =
             agent(ring, run, device, "table-0", "age,income,label", "old", "young");
         AgentRunner second =
             agent(ring, run, device, "table-1", "income,age,label", "rich", "old");

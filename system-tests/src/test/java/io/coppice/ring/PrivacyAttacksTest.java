@@ -316,11 +316,8 @@ class PrivacyAttacksTest {
   private static float[] step(float[] model, Dataset data, int samples) {
     Architecture network = open.run().architecture();
     int[] first = IntStream.range(0, samples).toArray();
-    try (LocalTrainer trainer = new LocalTrainer(network, open.run().loss(), samples)) {
-      return trainer
-          .train(data, first, 1, model, Mask.full(network.layout()), 1, null)
-          .activeDelta();
-    }
+    LocalTrainer trainer = new LocalTrainer(network, open.run().loss(), samples);
+    return trainer.train(data, first, 1, model, Mask.full(network.layout()), 1, null).activeDelta();
   }
 
   private static void add(float[] sum, float[] update) {

@@ -215,6 +215,5 @@ public final class TakingPart implements AutoCloseable {
     chores.shutdown();
     agent.close();
     keeper.close();
-    device.close();
   }
 }

@@ -157,16 +157,15 @@ final class Worth {
     Mask all = Mask.full(run.layout());
     int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / steps);
     BatchSequence batches = new BatchSequence(train.size(), 0, home.partner());
-    try (LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch)) {
-      for (int round = 0; round < rounds; round++) {
-        while (!device.isIdle()) {
-          LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
-        }
-        int[] samples = batches.indices(round, steps, batch);
-        double rate = run.learningRate((int) ((long) round * run.lastRound() / rounds));
-        all.scatterAdd(
-            trainer.train(train, samples, steps, model, all, rate, null).activeDelta(), model);
+    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
+    for (int round = 0; round < rounds; round++) {
+      while (!device.isIdle()) {
+        LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
       }
+      int[] samples = batches.indices(round, steps, batch);
+      double rate = run.learningRate((int) ((long) round * run.lastRound() / rounds));
+      all.scatterAdd(
+          trainer.train(train, samples, steps, model, all, rate, null).activeDelta(), model);
     }
     return score(run, model, all, test);
   }

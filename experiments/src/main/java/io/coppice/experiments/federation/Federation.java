@@ -89,7 +89,7 @@ public final class Federation implements AutoCloseable {
     this.log = log;
     this.cluster = cluster;
     cluster.ifPresent(this::closeLater);
-    this.device = closeLater(SharedDevice.forThisMachine());
+    this.device = SharedDevice.forThisMachine();
   }
 
   /**

@@ -88,12 +88,11 @@ public final class WarmUp {
   private static long nanos(Kernels kernels, KernelPolicy policy) {
     Architecture tiny = new Architecture("lenet5", 1, 12, 12, 10);
     float[] values = InitialParameters.of(tiny, 0); // also serve as images and gradients
-    try (Network network = Network.on(kernels, tiny.stack(), BATCH, policy, true)) {
-      network.load(values, Mask.full(tiny.layout()));
-      long start = CpuClock.nanos();
-      network.forward(values, new float[BATCH * tiny.classes()]);
-      network.train(values, 0, Collect.GRADIENTS);
-      return CpuClock.nanos() - start;
-    }
+    Network network = Network.on(kernels, tiny.stack(), BATCH, policy, true);
+    network.load(values, Mask.full(tiny.layout()));
+    long start = CpuClock.nanos();
+    network.forward(values, new float[BATCH * tiny.classes()]);
+    network.train(values, 0, Collect.GRADIENTS);
+    return CpuClock.nanos() - start;
   }
 }

@@ -122,17 +122,16 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     float[] logits = new float[batch * classes];
     float[] gradient = new float[logits.length];
     float[] losses = new float[steps];
-    try (Network engine = Network.forTraining(stack, batch, KernelPolicy.USUAL)) {
-      engine.load(parameters, Mask.full(stack.layout()));
-      for (int step = 0; step < steps; step++) {
-        float[] classesOfBatch = floats(labels, step * batch, batch);
-        engine.forward(floats(images, step * inputs, inputs), logits);
-        losses[step] = (float) (loss.sum(logits, classesOfBatch, batch, classes) / batch);
-        loss.gradient(logits, classesOfBatch, batch, classes, gradient);
-        engine.train(gradient, LEARNING_RATE, Collect.NOTHING);
-      }
-      engine.store(parameters);
+    Network engine = Network.forTraining(stack, batch, KernelPolicy.USUAL);
+    engine.load(parameters, Mask.full(stack.layout()));
+    for (int step = 0; step < steps; step++) {
+      float[] classesOfBatch = floats(labels, step * batch, batch);
+      engine.forward(floats(images, step * inputs, inputs), logits);
+      losses[step] = (float) (loss.sum(logits, classesOfBatch, batch, classes) / batch);
+      loss.gradient(logits, classesOfBatch, batch, classes, gradient);
+      engine.train(gradient, LEARNING_RATE, Collect.NOTHING);
     }
+    engine.store(parameters);
     return difference(losses, expected, 1);
   }
 

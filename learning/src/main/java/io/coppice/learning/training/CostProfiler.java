@@ -133,26 +133,25 @@ public final class CostProfiler {
    * @throws InterruptedException if the thread was interrupted, or it was cancelled
    */
   public Profile measure(Duration budget, BooleanSupplier cancelled) throws InterruptedException {
-    try (Measurement measurement = new Measurement(cancelled)) {
-      long start = System.nanoTime();
-      measurement.warmUp();
-      int sweeps = 0;
-      int settled = 0;
-      double share;
-      do {
-        double before = measurement.total();
-        measurement.sweep();
-        sweeps++;
-        settled = measurement.total() > before * (1 - SETTLED) ? settled + 1 : 0;
-        share = (double) (System.nanoTime() - start) / budget.toNanos();
-      } while (share < 1 ? sweeps < MAX_SWEEPS : settled < SETTLED_SWEEPS && share < PATIENCE);
-      LOG.info(
-          "Measured the cost of a round of {}: {} masks, {} times each",
-          architecture.network(),
-          measurement.masks.size(),
-          sweeps);
-      return fit(measurement.masks, measurement.seconds);
-    }
+    Measurement measurement = new Measurement(cancelled);
+    long start = System.nanoTime();
+    measurement.warmUp();
+    int sweeps = 0;
+    int settled = 0;
+    double share;
+    do {
+      double before = measurement.total();
+      measurement.sweep();
+      sweeps++;
+      settled = measurement.total() > before * (1 - SETTLED) ? settled + 1 : 0;
+      share = (double) (System.nanoTime() - start) / budget.toNanos();
+    } while (share < 1 ? sweeps < MAX_SWEEPS : settled < SETTLED_SWEEPS && share < PATIENCE);
+    LOG.info(
+        "Measured the cost of a round of {}: {} masks, {} times each",
+        architecture.network(),
+        measurement.masks.size(),
+        sweeps);
+    return fit(measurement.masks, measurement.seconds);
   }
 
   /** Random samples to time a network with. */
@@ -253,7 +252,7 @@ public final class CostProfiler {
   }
 
   /** The trainer, its input and the times so far. */
-  private final class Measurement implements AutoCloseable {
+  private final class Measurement {
 
     private final int steps = Math.min(localSteps, MAX_STEPS);
     private final SplitMix64 random = new SplitMix64(0);
@@ -326,11 +325,6 @@ public final class CostProfiler {
         }
       }
       return all;
-    }
-
-    @Override
-    public void close() {
-      trainer.close();
     }
   }
 }

@@ -34,7 +34,7 @@ import java.util.concurrent.CancellationException;
  *
  * <p>Pruned weights keep their last value.
  */
-public final class InitialPruner implements AutoCloseable {
+public final class InitialPruner {
 
   /** Steps of a local round, or fewer if there are fewer batches. */
   public static final int STEPS = 10;
@@ -140,11 +140,6 @@ public final class InitialPruner implements AutoCloseable {
         config.batchSize(),
         size);
     return Arrays.copyOf(new SplitMix64(seed).permutation(size), count);
-  }
-
-  @Override
-  public void close() {
-    network.close();
   }
 
   /** One run of the stage. */

@@ -22,7 +22,7 @@ import java.util.function.BooleanSupplier;
  *
  * <p>Not thread-safe. Trainers in several threads do not affect each other's results.
  */
-public final class LocalTrainer implements AutoCloseable {
+public final class LocalTrainer {
 
   private final Architecture architecture;
   private final ParameterLayout layout;
@@ -149,10 +149,5 @@ public final class LocalTrainer implements AutoCloseable {
               model.length,
               importance == null ? "none" : importance.length));
     }
-  }
-
-  @Override
-  public void close() {
-    fitting.close();
   }
 }

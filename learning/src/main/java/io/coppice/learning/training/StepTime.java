@@ -5,6 +5,7 @@ import io.coppice.learning.engine.CpuClock;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 
 /** Measures how long a training step takes, without what a round needs once. */
@@ -13,17 +14,7 @@ public final class StepTime {
   private static final int MORE_STEPS = 3;
   private static final long NANOS = 200_000_000L;
 
-  private final Dataset samples;
-  private final int batch;
-  private final float[] parameters;
-  private final Mask mask;
-
-  private StepTime(Architecture architecture, int batch, float[] parameters, Mask mask) {
-    this.samples = CostProfiler.randomSamples(architecture, batch);
-    this.batch = batch;
-    this.parameters = parameters;
-    this.mask = mask;
-  }
+  private StepTime() {}
 
   /**
    * Milliseconds of a step.
@@ -33,25 +24,24 @@ public final class StepTime {
    */
   public static double millis(
       Architecture architecture, Loss loss, int batch, float[] parameters, Mask mask) {
-    StepTime time = new StepTime(architecture, batch, parameters, mask);
-    try (LocalTrainer trainer = new LocalTrainer(architecture, loss, batch)) {
-      time.train(trainer, 1); // loads native libraries
-      // The least of several times, because disturbances only add time.
-      double one = Double.POSITIVE_INFINITY;
-      double more = Double.POSITIVE_INFINITY;
-      long end = System.nanoTime() + NANOS;
-      do {
-        one = Math.min(one, time.train(trainer, 1));
-        more = Math.min(more, time.train(trainer, MORE_STEPS));
-      } while (System.nanoTime() < end);
-      return Math.max(0, more - one) / (MORE_STEPS - 1);
-    }
-  }
-
-  private double train(LocalTrainer trainer, int steps) {
-    int[] indices = IntStream.range(0, steps * batch).map(i -> i % batch).toArray();
-    long start = CpuClock.nanos();
-    trainer.train(samples, indices, steps, parameters, mask, 0, null);
-    return (CpuClock.nanos() - start) / 1e6;
+    Dataset samples = CostProfiler.randomSamples(architecture, batch);
+    LocalTrainer trainer = new LocalTrainer(architecture, loss, batch);
+    IntToDoubleFunction time =
+        steps -> {
+          int[] indices = IntStream.range(0, steps * batch).map(i -> i % batch).toArray();
+          long start = CpuClock.nanos();
+          trainer.train(samples, indices, steps, parameters, mask, 0, null);
+          return (CpuClock.nanos() - start) / 1e6;
+        };
+    time.applyAsDouble(1); // loads classes
+    // The least of several times, because disturbances only add time.
+    double one = Double.POSITIVE_INFINITY;
+    double more = Double.POSITIVE_INFINITY;
+    long end = System.nanoTime() + NANOS;
+    do {
+      one = Math.min(one, time.applyAsDouble(1));
+      more = Math.min(more, time.applyAsDouble(MORE_STEPS));
+    } while (System.nanoTime() < end);
+    return Math.max(0, more - one) / (MORE_STEPS - 1);
   }
 }

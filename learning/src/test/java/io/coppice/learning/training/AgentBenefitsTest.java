@@ -48,8 +48,8 @@ class AgentBenefitsTest {
       swapped.ifPresent(agent -> shares.set(agent, withSwappedLabels(shares.get(agent))));
       Loss loss = Loss.SOFTMAX_CROSS_ENTROPY;
       float[] model = InitialParameters.of(architecture, seed);
-      try (LocalTrainer trainer = new LocalTrainer(architecture, loss, BATCH);
-          AgentBenefits benefits = new AgentBenefits(architecture, loss, test)) {
+      LocalTrainer trainer = new LocalTrainer(architecture, loss, BATCH);
+      try (AgentBenefits benefits = new AgentBenefits(architecture, loss, test)) {
         for (int round = 0; round < rounds; round++) {
           TreeMap<String, Update> updates = new TreeMap<>();
           for (int agent = 0; agent < agents; agent++) {

@@ -31,8 +31,8 @@ class DigitsTest {
     float[] model = InitialParameters.of(lenet, 1);
     Mask mask = MagnitudePruning.toDensity(lenet.layout(), model, 0.3);
     BatchSequence batches = new BatchSequence(train.size(), 1, "agent");
-    try (LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
-        Evaluator evaluator = new Evaluator(lenet, loss)) {
+    LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
+    try (Evaluator evaluator = new Evaluator(lenet, loss)) {
       Evaluation before = evaluator.evaluate(model, mask, test);
       for (int round = 0; round < 160; round++) {
         int[] indices = batches.indices(round, STEPS, BATCH);

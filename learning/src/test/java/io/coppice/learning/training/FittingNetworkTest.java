@@ -50,14 +50,13 @@ class FittingNetworkTest {
     int[] samples = IntStream.range(0, STEPS * BATCH).toArray();
     Loss loss = Loss.SOFTMAX_CROSS_ENTROPY;
 
-    try (LocalTrainer trainer = new LocalTrainer(architecture, loss, BATCH)) {
-      LocalUpdate small = trainer.train(data, samples, STEPS, model, mask, RATE, null);
-      assertThat(trainer.choices()).extracting(Network.LayerChoice::density).containsOnly(1.0);
-      float[] all = new float[layout.size()];
-      LocalUpdate whole = trainer.train(data, samples, STEPS, model, mask, RATE, all);
-      assertThat(small.meanLoss()).isCloseTo(whole.meanLoss(), within(1e-5));
-      assertSame(small.activeDelta(), whole.activeDelta(), mask, units, active);
-    }
+    LocalTrainer trainer = new LocalTrainer(architecture, loss, BATCH);
+    LocalUpdate small = trainer.train(data, samples, STEPS, model, mask, RATE, null);
+    assertThat(trainer.choices()).extracting(Network.LayerChoice::density).containsOnly(1.0);
+    float[] all = new float[layout.size()];
+    LocalUpdate whole = trainer.train(data, samples, STEPS, model, mask, RATE, all);
+    assertThat(small.meanLoss()).isCloseTo(whole.meanLoss(), within(1e-5));
+    assertSame(small.activeDelta(), whole.activeDelta(), mask, units, active);
     try (Evaluator evaluator = new Evaluator(architecture, loss, BATCH)) {
       Evaluation small = evaluator.evaluate(model, mask, data);
       mask.zeroPruned(model);

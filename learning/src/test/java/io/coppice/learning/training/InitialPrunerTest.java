@@ -142,44 +142,41 @@ class InitialPrunerTest {
 
   @Test
   void interruptionEndsPruning() {
-    try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG)) {
-      List<Integer> rounds = new ArrayList<>();
-      assertThatThrownBy(
-              () ->
-                  pruner.prune(
-                      data,
-                      initial,
-                      COST,
-                      1,
-                      (round, accuracy, decisions, density) -> {
-                        rounds.add(round);
-                        Thread.currentThread().interrupt();
-                        return true;
-                      }))
-          .isInstanceOf(CancellationException.class);
-      assertThat(rounds).containsExactly(1);
-    }
+    InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
+    List<Integer> rounds = new ArrayList<>();
+    assertThatThrownBy(
+            () ->
+                pruner.prune(
+                    data,
+                    initial,
+                    COST,
+                    1,
+                    (round, accuracy, decisions, density) -> {
+                      rounds.add(round);
+                      Thread.currentThread().interrupt();
+                      return true;
+                    }))
+        .isInstanceOf(CancellationException.class);
+    assertThat(rounds).containsExactly(1);
   }
 
   @Test
   void endsEarlyWithTheModelAsItIs() {
     int rounds = firstDecision() + 1;
     InitialPruner.Result expected = prune(withMaxRounds(rounds), new ArrayList<>());
-    try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG)) {
-      InitialPruner.Result result =
-          pruner.prune(data, initial, COST, SEED, (round, _, _, _) -> round < rounds);
-      assertThat(result.mask()).isEqualTo(expected.mask());
-      assertThat(result.parameters()).isEqualTo(expected.parameters());
-    }
+    InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
+    InitialPruner.Result result =
+        pruner.prune(data, initial, COST, SEED, (round, _, _, _) -> round < rounds);
+    assertThat(result.mask()).isEqualTo(expected.mask());
+    assertThat(result.parameters()).isEqualTo(expected.parameters());
   }
 
   @Test
   void rejectsTooFewSamples() {
-    try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG)) {
-      assertThatThrownBy(
-              () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (r, a, d, y) -> true))
-          .hasMessageContaining("needs a batch of 20 samples, not 19");
-    }
+    InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
+    assertThatThrownBy(
+            () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (r, a, d, y) -> true))
+        .hasMessageContaining("needs a batch of 20 samples, not 19");
   }
 
   @Test
@@ -190,15 +187,14 @@ class InitialPrunerTest {
   }
 
   private InitialPruner.Result prune(InitialPruner.Config config, List<Report> reports) {
-    try (InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, config)) {
-      return pruner.prune(
-          data,
-          initial,
-          COST,
-          SEED,
-          (round, accuracy, decisions, density) ->
-              reports.add(new Report(round, accuracy, decisions, density)));
-    }
+    InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, config);
+    return pruner.prune(
+        data,
+        initial,
+        COST,
+        SEED,
+        (round, accuracy, decisions, density) ->
+            reports.add(new Report(round, accuracy, decisions, density)));
   }
 
   private int firstDecision() {

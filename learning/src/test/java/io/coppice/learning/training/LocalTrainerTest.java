@@ -42,9 +42,8 @@ class LocalTrainerTest {
     float[] importance = new float[model.length];
     Arrays.fill(importance, 2f);
     LocalUpdate update;
-    try (LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH)) {
-      update = train(trainer, model, importance);
-    }
+    LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
+    update = train(trainer, model, importance);
 
     float[] factors = mask.factors();
     ReferenceTrainer.Outcome expected =
@@ -75,11 +74,10 @@ class LocalTrainerTest {
       other[i] += factors[i] == 0 ? 100 : 0;
     }
     float[] kept = other.clone();
-    try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.BCE_WITH_LOGITS, BATCH)) {
-      float[] first = train(trainer, model, null).activeDelta();
-      float[] second = train(trainer, other, null).activeDelta();
-      assertThat(second).isEqualTo(first);
-    }
+    LocalTrainer trainer = new LocalTrainer(lenet, Loss.BCE_WITH_LOGITS, BATCH);
+    float[] first = train(trainer, model, null).activeDelta();
+    float[] second = train(trainer, other, null).activeDelta();
+    assertThat(second).isEqualTo(first);
     assertThat(other).isEqualTo(kept);
   }
 
@@ -88,26 +86,24 @@ class LocalTrainerTest {
     float[] importance = new float[model.length];
     float[] expectedImportance = new float[model.length];
     Iterator<Boolean> hasTime = List.of(true, false).iterator();
-    try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH)) {
-      LocalUpdate update =
-          trainer.train(data, indices, STEPS, model, mask, RATE, importance, hasTime::next);
-      LocalUpdate expected =
-          trainer.train(
-              data, Arrays.copyOf(indices, 2 * BATCH), 2, model, mask, RATE, expectedImportance);
-      assertThat(update).usingRecursiveComparison().isEqualTo(expected);
-      assertThat(importance).isEqualTo(expectedImportance);
-    }
+    LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
+    LocalUpdate update =
+        trainer.train(data, indices, STEPS, model, mask, RATE, importance, hasTime::next);
+    LocalUpdate expected =
+        trainer.train(
+            data, Arrays.copyOf(indices, 2 * BATCH), 2, model, mask, RATE, expectedImportance);
+    assertThat(update).usingRecursiveComparison().isEqualTo(expected);
+    assertThat(importance).isEqualTo(expectedImportance);
   }
 
   @Test
   void gradientsDoNotChangeTheUpdate() {
-    try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH)) {
-      LocalUpdate without = train(trainer, model, null);
-      LocalUpdate with = train(trainer, model, new float[model.length]);
-      // If all gradients are computed, the step uses them, too. Their sums have another order.
-      assertThat(with.activeDelta()).containsExactly(without.activeDelta(), within(1e-6f));
-      assertThat(with.meanLoss()).isCloseTo(without.meanLoss(), within(1e-6));
-    }
+    LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
+    LocalUpdate without = train(trainer, model, null);
+    LocalUpdate with = train(trainer, model, new float[model.length]);
+    // If all gradients are computed, the step uses them, too. Their sums have another order.
+    assertThat(with.activeDelta()).containsExactly(without.activeDelta(), within(1e-6f));
+    assertThat(with.meanLoss()).isCloseTo(without.meanLoss(), within(1e-6));
   }
 
   @Test
@@ -116,17 +112,16 @@ class LocalTrainerTest {
     for (int agent = 0; agent < 6; agent++) {
       agents.add(
           () -> {
-            try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.BCE_WITH_LOGITS, BATCH)) {
-              float[] current = model.clone();
-              float[] importance = new float[model.length];
-              for (int round = 0; round < 20; round++) {
-                mask.scatterAdd(train(trainer, current, importance).activeDelta(), current);
-              }
-              for (int i = 0; i < current.length; i++) {
-                current[i] += importance[i];
-              }
-              return current;
+            LocalTrainer trainer = new LocalTrainer(lenet, Loss.BCE_WITH_LOGITS, BATCH);
+            float[] current = model.clone();
+            float[] importance = new float[model.length];
+            for (int round = 0; round < 20; round++) {
+              mask.scatterAdd(train(trainer, current, importance).activeDelta(), current);
             }
+            for (int i = 0; i < current.length; i++) {
+              current[i] += importance[i];
+            }
+            return current;
           });
     }
     float[] alone = agents.getFirst().call();
@@ -139,8 +134,8 @@ class LocalTrainerTest {
 
   @Test
   void measuresTheLossBeforeEachStep() {
-    try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
-        Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY)) {
+    LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
+    try (Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY)) {
       int[] first = Arrays.copyOf(indices, BATCH);
       LocalUpdate update = trainer.train(data, first, 1, model, mask, RATE, null);
       assertThat(update.meanLoss())
@@ -150,31 +145,28 @@ class LocalTrainerTest {
 
   @Test
   void rejectsInputThatDoesNotFit() {
-    try (LocalTrainer trainer = new LocalTrainer(lenet, Loss.BCE_WITH_LOGITS, BATCH)) {
-      assertThatThrownBy(() -> trainer.train(data, new int[5], 1, model, mask, RATE, null))
-          .hasMessage("1 steps of 4 samples do not fit 5 sample indices.");
-      assertThatThrownBy(() -> trainer.train(data, indices, STEPS, new float[3], mask, RATE, null))
-          .hasMessageContaining("not 3 and none");
-      int[] tooMany = new int[16_385 * BATCH];
-      float[] wanted = new float[model.length];
-      assertThatThrownBy(() -> trainer.train(data, tooMany, 16_385, model, mask, RATE, wanted))
-          .hasMessage(
-              "The gradients of a round can be summed over at most 65536 samples, not 16385 steps"
-                  + " of 4.");
-      float[] few = new float[7];
-      assertThatThrownBy(() -> train(trainer, model, few)).hasMessageEndingWith(" and 7.");
-      Dataset large =
-          Dataset.ofBytes(new Dataset.Shape(1, 13, 12, 3), new byte[13 * 12], new int[1]);
-      assertThatThrownBy(() -> trainer.train(large, indices, STEPS, model, mask, RATE, null))
-          .hasMessageContaining("images of 1 x 13 x 12");
-      Dataset many =
-          Dataset.ofBytes(new Dataset.Shape(1, 12, 12, 4), new byte[12 * 12], new int[1]);
-      assertThatThrownBy(() -> trainer.train(many, indices, STEPS, model, mask, RATE, null))
-          .hasMessage("The network has 3 classes, the data 4.");
-      Mask foreign = Mask.full(new Architecture("mlp", 1, 12, 12, 3).layout());
-      assertThatThrownBy(() -> trainer.train(data, indices, STEPS, model, foreign, RATE, null))
-          .hasMessageContaining("mask belongs to another model");
-    }
+    LocalTrainer trainer = new LocalTrainer(lenet, Loss.BCE_WITH_LOGITS, BATCH);
+    assertThatThrownBy(() -> trainer.train(data, new int[5], 1, model, mask, RATE, null))
+        .hasMessage("1 steps of 4 samples do not fit 5 sample indices.");
+    assertThatThrownBy(() -> trainer.train(data, indices, STEPS, new float[3], mask, RATE, null))
+        .hasMessageContaining("not 3 and none");
+    int[] tooMany = new int[16_385 * BATCH];
+    float[] wanted = new float[model.length];
+    assertThatThrownBy(() -> trainer.train(data, tooMany, 16_385, model, mask, RATE, wanted))
+        .hasMessage(
+            "The gradients of a round can be summed over at most 65536 samples, not 16385 steps"
+                + " of 4.");
+    float[] few = new float[7];
+    assertThatThrownBy(() -> train(trainer, model, few)).hasMessageEndingWith(" and 7.");
+    Dataset large = Dataset.ofBytes(new Dataset.Shape(1, 13, 12, 3), new byte[13 * 12], new int[1]);
+    assertThatThrownBy(() -> trainer.train(large, indices, STEPS, model, mask, RATE, null))
+        .hasMessageContaining("images of 1 x 13 x 12");
+    Dataset many = Dataset.ofBytes(new Dataset.Shape(1, 12, 12, 4), new byte[12 * 12], new int[1]);
+    assertThatThrownBy(() -> trainer.train(many, indices, STEPS, model, mask, RATE, null))
+        .hasMessage("The network has 3 classes, the data 4.");
+    Mask foreign = Mask.full(new Architecture("mlp", 1, 12, 12, 3).layout());
+    assertThatThrownBy(() -> trainer.train(data, indices, STEPS, model, foreign, RATE, null))
+        .hasMessageContaining("mask belongs to another model");
   }
 
   private LocalUpdate train(LocalTrainer trainer, float[] from, float[] importance) {

@@ -40,9 +40,8 @@ class RecordSumTest {
   @TempDir private Path directory;
 
   private static long[] sum(Architecture network, Dataset data, float[] model, Mask mask) {
-    try (LocalTrainer trainer = new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1)) {
-      return RecordSum.of(trainer, data, model, mask, REACH).numbers();
-    }
+    LocalTrainer trainer = new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1);
+    return RecordSum.of(trainer, data, model, mask, REACH).numbers();
   }
 
   private static double length(long[] numbers) {

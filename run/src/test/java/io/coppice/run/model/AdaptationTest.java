@@ -125,8 +125,8 @@ class AdaptationTest {
     Decider decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
     Optimiser optimiser = new Optimiser(run);
     Mask mask = InitialMask.of(run, parameters, null);
-    try (LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
-        Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
+    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
+    try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
       for (int round = 0; round <= run.lastRound(); round++) {
         float[] mean = new float[mask.activeParameters()];
         for (int agent = 0; agent < AGENTS; agent++) {

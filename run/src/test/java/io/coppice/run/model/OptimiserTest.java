@@ -170,18 +170,17 @@ class OptimiserTest {
     float[] model = new float[run.layout().size()];
     double[] losses = new double[20];
     int[] all = IntStream.range(0, 5 * 30).map(i -> i % 30).toArray();
-    try (LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), 30)) {
-      for (int round = 0; round < losses.length; round++) {
-        float[] mean = new float[model.length];
-        for (int partner = 0; partner < 3; partner++) {
-          LocalUpdate update = trainer.train(samples(partner), all, 5, model, full, 0.5, null);
-          for (int i = 0; i < mean.length; i++) {
-            mean[i] += update.activeDelta()[i] / 3;
-          }
-          losses[round] += update.meanLoss() / 3;
+    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), 30);
+    for (int round = 0; round < losses.length; round++) {
+      float[] mean = new float[model.length];
+      for (int partner = 0; partner < 3; partner++) {
+        LocalUpdate update = trainer.train(samples(partner), all, 5, model, full, 0.5, null);
+        for (int i = 0; i < mean.length; i++) {
+          mean[i] += update.activeDelta()[i] / 3;
         }
-        full.scatterAdd(step(optimiser, mean), model);
+        losses[round] += update.meanLoss() / 3;
       }
+      full.scatterAdd(step(optimiser, mean), model);
     }
     String[] figures = expected.split(" ");
     for (int i = 0; i < figures.length; i++) {
