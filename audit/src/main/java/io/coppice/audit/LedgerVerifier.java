@@ -12,6 +12,7 @@ import io.coppice.run.log.RecordCursor;
 import io.coppice.run.settings.Rules;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundOpened;
@@ -214,12 +215,10 @@ final class LedgerVerifier implements AutoCloseable {
     if (!event.getDefinitionDigest().equals(ContentDigest.of(run.definition()))) {
       throw definitionViolation(record, event);
     }
-    Rules.fault(run.definition())
-        .ifPresent(
-            fault -> {
-              throw Violation.at(
-                  record, "event", "The definition should have been rejected: " + fault);
-            });
+    Failures.throwIf(
+        Rules.fault(run.definition()),
+        fault ->
+            Violation.at(record, "event", "The definition should have been rejected: " + fault));
   }
 
   /** The chain protects the ledger, so somebody changed the definition. */

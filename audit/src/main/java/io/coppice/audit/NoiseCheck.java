@@ -1,5 +1,7 @@
 package io.coppice.audit;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.RecordPrivacy;
@@ -42,10 +44,9 @@ final class NoiseCheck {
 
   /** Honest keepers get this warning in at most one of 60 million runs (Hoeffding's bound). */
   Optional<String> warning() {
-    return quiet <= values / 2.0 + 3 * Math.sqrt((double) values)
-        ? Optional.empty()
-        : Optional.of(
-            "Warning: the sums have less noise than all keepers must add. At least one has added"
-                + " too little; records are protected only if another one has not.");
+    return unless(
+        quiet <= values / 2.0 + 3 * Math.sqrt((double) values),
+        "Warning: the sums have less noise than all keepers must add. At least one has added"
+            + " too little; records are protected only if another one has not.");
   }
 }

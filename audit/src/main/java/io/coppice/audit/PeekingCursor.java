@@ -4,6 +4,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.util.List;
@@ -40,11 +41,7 @@ final class PeekingCursor implements AutoCloseable {
    * @throws Violation if there is one
    */
   void expectEnd(String otherwise) {
-    peek()
-        .ifPresent(
-            more -> {
-              throw Violation.at(more, "", otherwise);
-            });
+    Failures.throwIf(peek(), more -> Violation.at(more, "", otherwise));
   }
 
   /** The next record, without taking it; empty at the end. More may come later. */

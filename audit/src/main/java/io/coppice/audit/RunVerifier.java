@@ -304,11 +304,9 @@ public final class RunVerifier {
         throw Violation.at(
             round.record(),
             "maskVersion",
-            "The round names mask "
-                + closed.getMaskVersion()
-                + ", but mask "
-                + masks.published().getVersion()
-                + " is in force.");
+            "The round names mask %d, but mask %d is in force.",
+            closed.getMaskVersion(),
+            masks.published().getVersion());
       }
       if (!closed.getMaskDigest().equals(masks.published().getDigest())) {
         throw Violation.at(

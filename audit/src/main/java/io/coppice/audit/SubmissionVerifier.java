@@ -115,9 +115,8 @@ final class SubmissionVerifier implements AutoCloseable {
                         Violation.at(
                             rejection.record(),
                             "submissionDigest",
-                            "The log does not have the rejected submission of agent "
-                                + rejected.getAgentId()
-                                + ".")));
+                            "The log does not have the rejected submission of agent %s.",
+                            rejected.getAgentId())));
     if (submission.value().getRound() != rejected.getRound()
         || !submission.value().getAgentId().equals(rejected.getAgentId())) {
       throw Violation.at(

@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
@@ -63,13 +64,10 @@ public record DeviceLink(double bytesPerSecond, boolean isLimited) {
    */
   public Optional<String> tooSlowFor(RunDefinition run) {
     double upload = seconds(UploadTime.largestUpdate(run));
-    return upload <= UploadTime.of(run, this).toSeconds()
-        ? Optional.empty()
-        : Optional.of(
-            String.format(
-                "A dense update takes up to %s; it must take less than agents.deadline and 15"
-                    + " minutes.",
-                Figures.clock(upload)));
+    return unless(
+        upload <= UploadTime.of(run, this).toSeconds(),
+        "A dense update takes up to %s; it must take less than agents.deadline and 15 minutes.",
+        Figures.clock(upload));
   }
 
   /** What a limited link takes to carry some bytes; otherwise 0. */

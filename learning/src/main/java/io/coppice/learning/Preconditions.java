@@ -1,6 +1,7 @@
 package io.coppice.learning;
 
 import java.util.Locale;
+import java.util.Optional;
 
 /** Checks of arguments, and the messages of errors. */
 public final class Preconditions {
@@ -14,8 +15,18 @@ public final class Preconditions {
    */
   public static void checkArgument(boolean condition, String message, Object... arguments) {
     if (!condition) {
-      throw new IllegalArgumentException(format(message, arguments));
+      throw illegal(message, arguments);
     }
+  }
+
+  /** What {@link #checkArgument} throws, for checks in loops and for arguments that cost time. */
+  public static IllegalArgumentException illegal(String message, Object... arguments) {
+    return new IllegalArgumentException(format(message, arguments));
+  }
+
+  /** A fault that the caller reports itself; empty if the condition holds. */
+  public static Optional<String> unless(boolean condition, String message, Object... arguments) {
+    return condition ? Optional.empty() : Optional.of(format(message, arguments));
   }
 
   /** The message of an error. It is formatted only if there are arguments. */

@@ -219,12 +219,9 @@ public final class Partners {
   }
 
   private void write(Partner partner) throws IOException {
-    String text =
-        Base64.getEncoder().encodeToString(partner.invitation().array())
-            + " "
-            + partner.expires()
-            + "\n"
-            + partner.agent().map(agent -> TrustedKeysFile.line(agent) + "\n").orElse("");
+    String key = Base64.getEncoder().encodeToString(partner.invitation().array());
+    String line = partner.agent().map(agent -> TrustedKeysFile.line(agent) + "\n").orElse("");
+    String text = key + " " + partner.expires() + "\n" + line;
     WholeFile.writeSecret(directory.resolve(partner.name()), text.getBytes(UTF_8));
   }
 }

@@ -1,6 +1,7 @@
 package io.coppice.run;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;
@@ -131,10 +132,9 @@ public final class ImportedNetwork {
               && (!tensor.getPrunable() || tensor.getRole() == TensorRole.WEIGHT)
               && tensor.getSha256().remaining() == ContentDigest.BYTES;
       if (!fits) {
-        throw new IllegalArgumentException(
-            String.format(
-                "Tensor %s of layer '%s' has an invalid shape: %s.",
-                tensor.getRole(), tensor.getLayer(), tensor.getShape()));
+        throw illegal(
+            "Tensor %s of layer '%s' has an invalid shape: %s.",
+            tensor.getRole(), tensor.getLayer(), tensor.getShape());
       }
       try {
         layout.add(

@@ -1,5 +1,7 @@
 package io.coppice.run;
 
+import static io.coppice.learning.Preconditions.illegal;
+
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
@@ -59,16 +61,14 @@ public final class LogTensors {
       ParameterTensor weight = layout.prunable().get(l);
       LayerMask layer = layers.get(l);
       if (!layer.getName().equals(weight.layer()) || !layer.getShape().equals(weight.shape())) {
-        throw new IllegalArgumentException(
-            String.format(
-                "Layer %d of the mask is %s%s, but the network has %s%s.",
-                l, layer.getName(), layer.getShape(), weight.layer(), weight.shape()));
+        throw illegal(
+            "Layer %d of the mask is %s%s, but the network has %s%s.",
+            l, layer.getName(), layer.getShape(), weight.layer(), weight.shape());
       }
       if (layer.getKept() != mask.kept(l)) {
-        throw new IllegalArgumentException(
-            String.format(
-                "The mask of layer %s claims %d active weights, but its bitmap has %d.",
-                layer.getName(), layer.getKept(), mask.kept(l)));
+        throw illegal(
+            "The mask of layer %s claims %d active weights, but its bitmap has %d.",
+            layer.getName(), layer.getKept(), mask.kept(l));
       }
     }
     return mask;

@@ -1,5 +1,7 @@
 package io.coppice.audit.bundle;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
@@ -168,11 +170,11 @@ public final class BundleEvidence implements EvidenceSource {
     } catch (UnreadableLogException e) {
       return Optional.of("does not fit the records: " + e.getMessage());
     }
-    return Objects.equals(head[0], manifest.head())
-        ? Optional.empty()
-        : Optional.of(
-            "says that the ledger ends with %s, but it ends with %s"
-                .formatted(LedgerHead.text(manifest.head()), LedgerHead.text(head[0])));
+    return unless(
+        Objects.equals(head[0], manifest.head()),
+        "says that the ledger ends with %s, but it ends with %s",
+        LedgerHead.text(manifest.head()),
+        LedgerHead.text(head[0]));
   }
 
   /** Verification says what is wrong with a definition; that is no fault of the manifest. */
@@ -204,9 +206,9 @@ public final class BundleEvidence implements EvidenceSource {
     if (size != file.bytes()) {
       return Optional.of(String.format("has %d bytes instead of %d", size, file.bytes()));
     }
-    return Sha256.of(path, read).equals(file.sha256())
-        ? Optional.empty()
-        : Optional.of("has a different SHA-256 than the manifest says");
+    return unless(
+        Sha256.of(path, read).equals(file.sha256()),
+        "has a different SHA-256 than the manifest says");
   }
 
   private Set<String> extraFiles() throws IOException {

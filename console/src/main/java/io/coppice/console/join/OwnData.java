@@ -85,13 +85,9 @@ public final class OwnData {
           path, usable.people(), LEAST);
     }
     Dataset chosen = new Lots(home, data).choose(usable);
-    say.accept(
-        path
-            + ": "
-            + Figures.count(data.size(), "sample")
-            + (data.features().isEmpty()
-                ? ""
-                : " with " + Figures.count(data.channels(), "column")));
+    String columns =
+        data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column");
+    say.accept(path + ": " + Figures.count(data.size(), "sample") + columns);
     data.notes().forEach(say);
     tellWaiting("The next run", chosen, usable, say);
     return data;

@@ -1,5 +1,6 @@
 package io.coppice.console.predict;
 
+import static io.coppice.console.predict.Prediction.cell;
 import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
@@ -155,13 +156,7 @@ public final class FramePrediction {
 
     String probability =
         answer.probability().isPresent() ? decimals(answer.probability().getAsDouble(), 4) : "";
-    file.write(
-        Prediction.cell(frame.name())
-            + ","
-            + Prediction.cell(answer.name())
-            + ","
-            + probability
-            + "\n");
+    file.write(String.join(",", cell(frame.name()), cell(answer.name()), probability) + "\n");
     if (reading.frames <= FIRST_ROWS || System.nanoTime() - rowAt > PAUSE_NANOS) {
       out.printf(ROW, PlainText.line(frame.name()), PlainText.line(answer.name()), probability);
       file.flush();

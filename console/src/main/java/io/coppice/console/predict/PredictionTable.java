@@ -145,11 +145,8 @@ final class PredictionTable {
         "%s; their logits differ by at most %.1e.",
         differing == 0
             ? "Dense and pruned predict the same class for all " + images + " samples"
-            : "Dense and pruned predict different classes for "
-                + count(differing)
-                + " of "
-                + images
-                + " samples",
+            : "Dense and pruned predict different classes for %s of %s samples"
+                .formatted(count(differing), images),
         largest);
   }
 }

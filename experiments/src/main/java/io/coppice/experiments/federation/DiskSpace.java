@@ -1,5 +1,7 @@
 package io.coppice.experiments.federation;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
@@ -34,13 +36,14 @@ public final class DiskSpace {
   }
 
   static Optional<String> warning(String option, Path directory, double most, double free) {
-    return most <= free
-        ? Optional.empty()
-        : Optional.of(
-            String.format(
-                "This may write up to %s, but the disk of %s has only %s free: use another disk"
-                    + " (%s), or fewer --rounds or --agents.",
-                Figures.bytes(most), directory, Figures.bytes(free), option));
+    return unless(
+        most <= free,
+        "This may write up to %s, but the disk of %s has only %s free: use another disk"
+            + " (%s), or fewer --rounds or --agents.",
+        Figures.bytes(most),
+        directory,
+        Figures.bytes(free),
+        option);
   }
 
   /** What a run writes if nothing is pruned. */

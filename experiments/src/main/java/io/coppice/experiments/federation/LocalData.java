@@ -14,6 +14,7 @@ import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
@@ -87,10 +88,7 @@ public final class LocalData {
 
   private LocalData(Options options, RunDraft draft, Supplier<Datasets.Parts> reader) {
     this.options = options;
-    if (options.testEvery() < 1) {
-      throw UserError.badInput(
-          "--test-every is " + options.testEvery() + "; it must be at least 1.");
-    }
+    UserError.checkAtLeast("--test-every", options.testEvery(), 1);
     options
         .partition()
         .ifPresent(how -> UserError.reading("--partition", () -> Partitioners.parse(how)));
@@ -192,11 +190,7 @@ public final class LocalData {
           "training.batch is %d; it must be at most the number of training %s, %d.",
           run.getTraining().getBatchSize(), noun(), train.size());
     }
-    link.tooSlowFor(definition)
-        .ifPresent(
-            reason -> {
-              throw UserError.badInput("--link: " + reason);
-            });
+    Failures.throwIf(link.tooSlowFor(definition), why -> UserError.badInput("--link: " + why));
     Optional<Dataset> initialPruning =
         partitioner instanceof PartitionFile file && file.initialPruningIndices().length > 0
             ? Optional.of(train.subset(file.initialPruningIndices()))

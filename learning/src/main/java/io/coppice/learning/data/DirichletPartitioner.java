@@ -1,7 +1,7 @@
 package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.checkArgument;
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.random.GammaSampler;
 import io.coppice.learning.random.SplitMix64;
@@ -44,11 +44,10 @@ final class DirichletPartitioner implements Partitioner {
         }
       }
     }
-    throw new IllegalArgumentException(
-        format(
-            "dirichlet:%s cannot give each of %d agents at least %d of %d samples: use a larger"
-                + " alpha or fewer agents.",
-            alpha, agents, LEAST_SAMPLES, data.size()));
+    throw illegal(
+        "dirichlet:%s cannot give each of %d agents at least %d of %d samples: use a larger"
+            + " alpha or fewer agents.",
+        alpha, agents, LEAST_SAMPLES, data.size());
   }
 
   private int[][] draw(List<List<int[]>> classes, int agents, SplitMix64 random) {

@@ -1,6 +1,7 @@
 package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.random.SplitMix64;
 import java.nio.file.InvalidPathException;
@@ -43,10 +44,10 @@ public final class Partitioners {
         throw new IllegalArgumentException("The partition '" + name + "' must name a file.", e);
       }
     }
-    throw new IllegalArgumentException(
-        "There is no partition '"
-            + name
-            + "'; use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or file:PATH.");
+    throw illegal(
+        "There is no partition '%s'; use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or"
+            + " file:PATH.",
+        name);
   }
 
   private static double alpha(String name) {

@@ -1,5 +1,7 @@
 package io.coppice.learning.data;
 
+import static io.coppice.learning.Preconditions.illegal;
+
 import com.fasterxml.jackson.annotation.JsonInclude;
 
 /**
@@ -17,11 +19,10 @@ public record Target(double mean, double deviation, String unit) {
   public Target {
     unit = unit == null ? "" : unit;
     if (!Double.isFinite(mean) || !(deviation > 0 && deviation < Double.POSITIVE_INFINITY)) {
-      throw new IllegalArgumentException(
-          String.format(
-              "The target has mean %s and deviation %s; they must be finite, and the deviation"
-                  + " above 0.",
-              mean, deviation));
+      throw illegal(
+          "The target has mean %s and deviation %s; they must be finite, and the deviation"
+              + " above 0.",
+          mean, deviation);
     }
   }
 

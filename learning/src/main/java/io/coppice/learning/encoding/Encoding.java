@@ -239,11 +239,8 @@ public enum Encoding {
    * @throws IllegalArgumentException if {@link #fault} finds one
    */
   public void decode(ByteBuffer bytes, float[] values, int from, int count) {
-    fault(bytes, count)
-        .ifPresent(
-            fault -> {
-              throw new IllegalArgumentException(fault);
-            });
+    Optional<String> fault = fault(bytes, count);
+    checkArgument(fault.isEmpty(), fault.orElse(""));
     read(bytes.slice().order(ByteOrder.LITTLE_ENDIAN), values, from, count);
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.learning.encoding;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import java.util.Arrays;
 import java.util.Optional;
 
@@ -73,12 +75,12 @@ final class MiniFloats {
   /** What is wrong with a header; empty if it is one. */
   static Optional<String> defect(byte header) {
     int unit = header & 0xff;
-    return unit <= MAX_HEADER || unit == NOT_A_NUMBER
-        ? Optional.empty()
-        : Optional.of(
-            String.format(
-                "A block of 8-bit floats must start with 0 to %d or %d, not %d.",
-                MAX_HEADER, NOT_A_NUMBER, unit));
+    return unless(
+        unit <= MAX_HEADER || unit == NOT_A_NUMBER,
+        "A block of 8-bit floats must start with 0 to %d or %d, not %d.",
+        MAX_HEADER,
+        NOT_A_NUMBER,
+        unit);
   }
 
   /** First byte of the block. */

@@ -1,6 +1,7 @@
 package io.coppice.learning.model;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -95,13 +96,12 @@ public final class Mask {
     for (int l = 0; l < bitmaps.size(); l++) {
       if (l < layout.prunable().size()
           && bitmaps.get(l).length != bitmapBytes(layout.prunable().get(l).size())) {
-        throw new IllegalArgumentException(
-            String.format(
-                "The bitmap of layer %s has %d bytes, but %d weights need %d.",
-                layout.prunable().get(l).layer(),
-                bitmaps.get(l).length,
-                layout.prunable().get(l).size(),
-                bitmapBytes(layout.prunable().get(l).size())));
+        throw illegal(
+            "The bitmap of layer %s has %d bytes, but %d weights need %d.",
+            layout.prunable().get(l).layer(),
+            bitmaps.get(l).length,
+            layout.prunable().get(l).size(),
+            bitmapBytes(layout.prunable().get(l).size()));
       }
       layers.add(BitSet.valueOf(bitmaps.get(l)));
     }

@@ -1,6 +1,7 @@
 package io.coppice.learning.nn;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
@@ -582,10 +583,9 @@ public sealed interface LayerSpec {
     @Override
     public Shape joined(List<Shape> results) {
       if (!results.getFirst().equals(results.getLast())) {
-        throw new IllegalArgumentException(
-            String.format(
-                "the body of a residual block makes %s, but its shortcut %s",
-                results.getFirst(), results.getLast()));
+        throw illegal(
+            "the body of a residual block makes %s, but its shortcut %s",
+            results.getFirst(), results.getLast());
       }
       return results.getFirst();
     }

@@ -1,5 +1,7 @@
 package io.coppice.learning.nn;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import io.coppice.learning.model.ParameterLayout;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -57,9 +59,7 @@ public final class LayerStack {
     Set<String> names = new HashSet<>();
     for (Placed placed : parameterised) {
       String name = placed.layer().name();
-      if (!names.add(name)) {
-        throw new IllegalArgumentException("two layers are called " + name);
-      }
+      checkArgument(names.add(name), "two layers are called %s", name);
       placed.layer().addTo(builder, placed.input());
     }
     return builder.build();

@@ -1,10 +1,13 @@
 package io.coppice.learning.onnx;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
+
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.AttributeProto.AttributeType;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.stream.Collectors;
+import java.util.TreeSet;
 
 /**
  * The attributes of a node. Every one must be read: {@link #finish} rejects the rest, because
@@ -22,12 +25,11 @@ final class Attributes {
 
   /** Rejects attributes that nobody has read. */
   void finish() {
-    if (!unread.isEmpty()) {
-      throw new IllegalArgumentException(
-          String.format(
-              "%s has attributes that Coppice does not know: %s.",
-              node, unread.keySet().stream().sorted().collect(Collectors.joining(", "))));
-    }
+    checkArgument(
+        unread.isEmpty(),
+        "%s has attributes that Coppice does not know: %s.",
+        node,
+        String.join(", ", new TreeSet<>(unread.keySet())));
   }
 
   /** Marks an attribute as read that does not affect the result. */
@@ -85,15 +87,13 @@ final class Attributes {
   }
 
   IllegalArgumentException refused(String name, Object value, String instead) {
-    return new IllegalArgumentException(
-        String.format("%s has %s = %s. %s", node, name, value, instead));
+    return illegal("%s has %s = %s. %s", node, name, value, instead);
   }
 
   private AttributeProto take(String name, AttributeType type) {
     AttributeProto found = unread.remove(name);
     if (found != null && found.getType() != type) {
-      throw new IllegalArgumentException(
-          String.format("%s: %s must be %s, not %s.", node, name, type, found.getType()));
+      throw illegal("%s: %s must be %s, not %s.", node, name, type, found.getType());
     }
     return found;
   }

@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import java.util.ArrayList;
@@ -73,10 +74,9 @@ final class Folding {
   private static Tensor transpose(List<Tensor> inputs, Attributes attributes) {
     Tensor tensor = inputs.getFirst();
     long[] order = attributes.integers("perm");
-    if (tensor.shape().size() != 2 || (order != null && order[0] != 1)) {
-      throw new IllegalArgumentException(
-          "Only constant matrices are transposed; export the model with constants folded.");
-    }
+    checkArgument(
+        tensor.shape().size() == 2 && (order == null || order[0] == 1),
+        "Only constant matrices are transposed; export the model with constants folded.");
     return tensor.transposed();
   }
 
@@ -187,8 +187,7 @@ final class Folding {
     Tensor a = inputs.get(0);
     Tensor b = inputs.get(1);
     if (a.size() != 1 && b.size() != 1 && !a.shape().equals(b.shape())) {
-      throw new IllegalArgumentException(
-          "Constants of shapes " + a.shape() + " and " + b.shape() + " are not combined.");
+      throw illegal("Constants of shapes %s and %s are not combined.", a.shape(), b.shape());
     }
     Tensor larger = a.size() == 1 && b.shape().size() >= a.shape().size() ? b : a;
     double[] x = a.values();

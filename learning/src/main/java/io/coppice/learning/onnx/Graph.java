@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.GraphProto;
@@ -91,15 +92,14 @@ record Graph(
 
   private static ValueInfoProto only(String what, List<ValueInfoProto> found) {
     if (found.size() != 1) {
-      throw new IllegalArgumentException(
-          String.format(
-              "The network has %d %ss%s; export it with one.",
-              found.size(),
-              what,
-              found.stream()
-                  .map(ValueInfoProto::getName)
-                  .limit(5)
-                  .collect(Collectors.joining(", ", found.isEmpty() ? "" : ": ", ""))));
+      throw illegal(
+          "The network has %d %ss%s; export it with one.",
+          found.size(),
+          what,
+          found.stream()
+              .map(ValueInfoProto::getName)
+              .limit(5)
+              .collect(Collectors.joining(", ", found.isEmpty() ? "" : ": ", "")));
     }
     return found.getFirst();
   }
@@ -107,10 +107,9 @@ record Graph(
   private static List<Dimension> shape(ValueInfoProto input) {
     int type = input.getType().getTensorType().getElemType();
     if (type != DataType.FLOAT_VALUE) {
-      throw new IllegalArgumentException(
-          String.format(
-              "Input \"%s\" is of type %s; Coppice trains on float32.",
-              input.getName(), DataType.forNumber(type)));
+      throw illegal(
+          "Input \"%s\" is of type %s; Coppice trains on float32.",
+          input.getName(), DataType.forNumber(type));
     }
     List<Dimension> shape = input.getType().getTensorType().getShape().getDimList();
     checkArgument(
@@ -124,11 +123,10 @@ record Graph(
 
   private static int known(Dimension size, String input) {
     if (size.getDimValue() < 1) {
-      throw new IllegalArgumentException(
-          String.format(
-              "Input \"%s\" has a dynamic dimension, %s; only the batch may be dynamic: leave the"
-                  + " others out of dynamic_axes.",
-              input, size.getDimParam().isEmpty() ? "without a name" : size.getDimParam()));
+      throw illegal(
+          "Input \"%s\" has a dynamic dimension, %s; only the batch may be dynamic: leave the"
+              + " others out of dynamic_axes.",
+          input, size.getDimParam().isEmpty() ? "without a name" : size.getDimParam());
     }
     return Math.toIntExact(size.getDimValue());
   }

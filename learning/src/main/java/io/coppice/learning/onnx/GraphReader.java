@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.ParameterTensor.Role;
 import io.coppice.learning.nn.Curve;
@@ -332,10 +333,9 @@ final class GraphReader {
   private Value linear(Node node, Tensor weight) {
     Value x = value(node, 0);
     if (x.shape().size() != 1 || !x.shape().getFirst().equals(weight.shape().getLast())) {
-      throw new IllegalArgumentException(
-          String.format(
-              "a weight for %d features does not fit samples of %s",
-              weight.shape().getLast(), x.shape()));
+      throw illegal(
+          "a weight for %d features does not fit samples of %s",
+          weight.shape().getLast(), x.shape());
     }
     String name = name(node, weight);
     take(name, Role.WEIGHT, weight);
@@ -529,10 +529,9 @@ final class GraphReader {
       return softmax(binary.get(), node, "Softmax");
     }
     if (parts.stream().anyMatch(part -> !sizes(part).equals(sizes(parts.getFirst())))) {
-      throw new IllegalArgumentException(
-          "samples of "
-              + parts.stream().map(p -> p.shape().toString()).collect(Collectors.joining(", "))
-              + " are not joined");
+      throw illegal(
+          "samples of %s are not joined",
+          parts.stream().map(p -> p.shape().toString()).collect(Collectors.joining(", ")));
     }
     Value joined =
         parts.size() == 1 ? parts.getFirst() : Value.concatenation(shortened(node, parts));

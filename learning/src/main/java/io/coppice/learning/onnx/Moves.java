@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.nn.LayerSpec;
 import java.util.ArrayList;
@@ -59,10 +60,9 @@ final class Moves {
       shape.set(unknown, x.maps().size() / known);
     }
     if (!keepsBatch || shape.stream().anyMatch(length -> length < 1)) {
-      throw new IllegalArgumentException(
-          String.format(
-              "samples of %s must stay apart, which the shape %s does not show",
-              x.shape(), Arrays.toString(target).replace("NaN", "batch")));
+      throw illegal(
+          "samples of %s must stay apart, which the shape %s does not show",
+          x.shape(), Arrays.toString(target).replace("NaN", "batch"));
     }
     reader.remember(node.output(), new GraphReader.Reshaped(x.shape(), List.copyOf(shape)));
     return x.reshaped(shape);
@@ -88,10 +88,11 @@ final class Moves {
     List<Integer> axes = placed(given, x.shape().size() + 1 + given.size());
     List<Integer> shape = new ArrayList<>(x.shape());
     for (int axis : axes) {
-      if (axis < 1 || axis > shape.size() + 1) {
-        throw new IllegalArgumentException(
-            "axis " + axis + " does not fit samples of " + x.shape());
-      }
+      checkArgument(
+          axis >= 1 && axis <= shape.size() + 1,
+          "axis %d does not fit samples of %s",
+          axis,
+          x.shape());
       shape.add(axis - 1, 1);
     }
     return x.reshaped(shape);
@@ -106,10 +107,9 @@ final class Moves {
     if (axes.size() != rank + 1
         || axes.getFirst() != -1
         || !axes.containsAll(IntStream.range(0, rank).boxed().toList())) {
-      throw new IllegalArgumentException(
-          "samples must stay apart, which the order of axes "
-              + Arrays.toString(order)
-              + " does not show");
+      throw illegal(
+          "samples must stay apart, which the order of axes %s does not show",
+          Arrays.toString(order));
     }
     List<Integer> shape = axes.stream().skip(1).map(x.shape()::get).toList();
     if (axes.equals(IntStream.range(-1, rank).boxed().toList())) {

@@ -211,9 +211,10 @@ public final class PreparationGraph {
   private static DataSpec read(String json) {
     try {
       return DataSpec.read(new ObjectMapper().readTree(json));
-    } catch (JsonProcessingException | IllegalArgumentException e) {
-      throw new DataFormatException(
-          e, "The metadata " + METADATA + " is broken: " + e.getMessage());
+    } catch (JsonProcessingException e) {
+      throw new DataFormatException(e, "The metadata %s is broken: it is not JSON.", METADATA);
+    } catch (IllegalArgumentException e) {
+      throw new DataFormatException(e, "The metadata %s is broken: %s", METADATA, e.getMessage());
     }
   }
 

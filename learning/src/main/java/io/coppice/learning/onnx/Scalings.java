@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.nn.LayerSpec;
 import java.util.ArrayList;
@@ -49,10 +50,8 @@ final class Scalings {
     if (x.shape().size() == 3 && isAlong(2, constant, x)) {
       return Moves.transposed(Moves.transposed(x, CHANNELS_FIRST).then(scaling), CHANNELS_LAST);
     }
-    throw new IllegalArgumentException(
-        String.format(
-            "constants of shape %s are not one for each channel of %s",
-            constant.shape(), x.shape()));
+    throw illegal(
+        "constants of shape %s are not one for each channel of %s", constant.shape(), x.shape());
   }
 
   private static boolean isLine(DoubleUnaryOperator function, double factor, double shift) {

@@ -1,6 +1,7 @@
 package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
@@ -216,9 +217,8 @@ final class Tensor {
   }
 
   private static IllegalArgumentException wrongType(TensorProto proto) {
-    return new IllegalArgumentException(
-        String.format(
-            "Tensor \"%s\" is of type %s; export the model in float32.",
-            proto.getName(), DataType.forNumber(proto.getDataType())));
+    return illegal(
+        "Tensor \"%s\" is of type %s; export the model in float32.",
+        proto.getName(), DataType.forNumber(proto.getDataType()));
   }
 }

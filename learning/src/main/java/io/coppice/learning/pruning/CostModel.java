@@ -1,6 +1,7 @@
 package io.coppice.learning.pruning;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.ParameterLayout;
 
@@ -64,10 +65,9 @@ public record CostModel(
     for (int l = 0; l < layers(); l++) {
       double seconds = secondsPerWeight(l);
       if (!(seconds > 0 && seconds < Double.POSITIVE_INFINITY)) {
-        throw new IllegalArgumentException(
-            String.format(
-                "Cost model %s: a weight of layer %s takes %s seconds; it must take more than 0.",
-                name, layout.prunable().get(l).layer(), seconds));
+        throw illegal(
+            "Cost model %s: a weight of layer %s takes %s seconds; it must take more than 0.",
+            name, layout.prunable().get(l).layer(), seconds);
       }
     }
   }

@@ -1,6 +1,7 @@
 package io.coppice.learning.pruning;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.data.JsonObject;
 import io.coppice.learning.model.ParameterLayout;
@@ -153,22 +154,20 @@ public final class CostModels {
       case "paper:cifar10" -> CIFAR10.of(layers, localSteps);
       case "paper:imagenet100" -> IMAGENET100.of(layers, localSteps);
       default ->
-          throw new IllegalArgumentException(
-              "There is no cost model '"
-                  + name
-                  + "'; use paper, paper:femnist, paper:celeba, paper:cifar10, paper:imagenet100"
-                  + " or file:PATH.");
+          throw illegal(
+              "There is no cost model '%s'; use paper, paper:femnist, paper:celeba, paper:cifar10,"
+                  + " paper:imagenet100 or file:PATH.",
+              name);
     };
   }
 
   private static CostModel estimate(ParameterLayout layout, int[] positions, int localSteps) {
     int[] weights = layout.prunable().stream().mapToInt(tensor -> tensor.size()).toArray();
     if (positions.length != weights.length || Arrays.stream(positions).anyMatch(p -> p < 1)) {
-      throw new IllegalArgumentException(
-          String.format(
-              "The cost model paper needs the output positions of %d prunable layers, each at"
-                  + " least 1, not %s.",
-              weights.length, Arrays.toString(positions)));
+      throw illegal(
+          "The cost model paper needs the output positions of %d prunable layers, each at"
+              + " least 1, not %s.",
+          weights.length, Arrays.toString(positions));
     }
     CostModel conv2 =
         new CostModel("conv2", 0, COMMUNICATION, computation(CONV2_POSITIONS, localSteps));

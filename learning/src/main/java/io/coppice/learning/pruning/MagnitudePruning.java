@@ -36,10 +36,10 @@ public final class MagnitudePruning {
     List<BitSet> layers = new ArrayList<>();
     for (int l = 0; l < layout.prunable().size(); l++) {
       ParameterTensor weight = layout.prunable().get(l);
-      if (mask.kept(l) == 0) {
-        throw new IllegalArgumentException(
-            "Layer " + weight.layer() + " has no active weights left, so none can be pruned.");
-      }
+      checkArgument(
+          mask.kept(l) > 0,
+          "Layer %s has no active weights left, so none can be pruned.",
+          weight.layer());
       layers.add(largest(weight, mask.bits(l), parameters, fraction));
     }
     return Mask.of(layout, layers);

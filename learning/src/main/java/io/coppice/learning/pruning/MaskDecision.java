@@ -1,6 +1,7 @@
 package io.coppice.learning.pruning;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
@@ -161,10 +162,7 @@ public final class MaskDecision {
 
   private static double seconds(List<BitSet> weights, CostModel cost) {
     double seconds = cost.roundSeconds(weights.stream().mapToInt(BitSet::cardinality).toArray());
-    if (seconds <= 0) {
-      throw new IllegalArgumentException(
-          "Cost model " + cost.name() + ": the fixed seconds must be above 0.");
-    }
+    checkArgument(seconds > 0, "Cost model %s: the fixed seconds must be above 0.", cost.name());
     return seconds;
   }
 
@@ -182,10 +180,9 @@ public final class MaskDecision {
     for (ParameterTensor tensor : layout.tensors()) {
       for (int i = tensor.offset(); i < tensor.end(); i++) {
         if (!(importance[i] >= 0 && importance[i] < Float.POSITIVE_INFINITY)) {
-          throw new IllegalArgumentException(
-              String.format(
-                  "The importance of value %d of layer %s is %s; it must be finite and at least 0.",
-                  i - tensor.offset(), tensor.layer(), importance[i]));
+          throw illegal(
+              "The importance of value %d of layer %s is %s; it must be finite and at least 0.",
+              i - tensor.offset(), tensor.layer(), importance[i]);
         }
       }
     }

@@ -1,6 +1,7 @@
 package io.coppice.learning.pruning;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
@@ -46,10 +47,9 @@ public final class Snip {
       for (int i = weight.offset(); i < weight.end(); i++) {
         float score = sensitivity(before[i], delta[i], learningRate);
         if (Float.isNaN(score)) {
-          throw new IllegalArgumentException(
-              String.format(
-                  "The sensitivity of weight %d of layer %s is NaN, so it cannot be compared.",
-                  i - weight.offset(), weight.layer()));
+          throw illegal(
+              "The sensitivity of weight %d of layer %s is NaN, so it cannot be compared.",
+              i - weight.offset(), weight.layer());
         }
         scores[next++] = Float.floatToRawIntBits(score);
       }

@@ -1,6 +1,7 @@
 package io.coppice.learning.training;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.Collect;
@@ -141,13 +142,12 @@ public final class LocalTrainer {
         batchSize);
     if (model.length != layout.size()
         || (importance != null && importance.length != layout.size())) {
-      throw new IllegalArgumentException(
-          String.format(
-              "Model and importance need %d values for network %s, not %d and %s.",
-              layout.size(),
-              architecture.network(),
-              model.length,
-              importance == null ? "none" : importance.length));
+      throw illegal(
+          "Model and importance need %d values for network %s, not %d and %s.",
+          layout.size(),
+          architecture.network(),
+          model.length,
+          importance == null ? "none" : importance.length);
     }
   }
 }

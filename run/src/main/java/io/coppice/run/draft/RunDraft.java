@@ -296,12 +296,8 @@ public final class RunDraft {
           .forEach(
               key ->
                   found.add(
-                      start(key)
-                          + "pruning.policy "
-                          + policy.name()
-                          + " does not use "
-                          + key
-                          + "."));
+                      "%spruning.policy %s does not use %s."
+                          .formatted(start(key), policy.name(), key)));
     }
     if (found.isEmpty()) {
       Settings.completeScaling(run);
@@ -488,18 +484,12 @@ public final class RunDraft {
     int patience = run.getEvaluation().getPatience();
     int left = run.getRounds() - 1 - policy.lastPruning(run);
     if (patience > 0 && patience >= left) {
-      found.add(
-          start(PATIENCE)
-              + PATIENCE
-              + " is "
-              + patience
-              + (left > 1
-                  ? "; it must be less than the number of rounds after the last pruning, " + left
-                  : ", but with these settings policy "
-                      + policy.name()
-                      + " prunes until the last"
-                      + " round; leave it out")
-              + ".");
+      String why =
+          left > 1
+              ? "; it must be less than the number of rounds after the last pruning, " + left
+              : ", but with these settings policy %s prunes until the last round; leave it out"
+                  .formatted(policy.name());
+      found.add("%s%s is %d%s.".formatted(start(PATIENCE), PATIENCE, patience, why));
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.coppice.run.policy;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.run.ImportedNetwork;
@@ -97,12 +98,9 @@ public interface MaskPolicy {
         .findFirst()
         .orElseThrow(
             () ->
-                new IllegalArgumentException(
-                    "There is no pruning policy '"
-                        + name
-                        + "'; choose from "
-                        + String.join(", ", all().stream().map(MaskPolicy::name).toList())
-                        + "."));
+                illegal(
+                    "There is no pruning policy '%s'; choose from %s.",
+                    name, String.join(", ", all().stream().map(MaskPolicy::name).toList())));
   }
 
   /** The registered policies, loaded once, and those of earlier versions. */

@@ -1,5 +1,7 @@
 package io.coppice.run.policy;
 
+import static io.coppice.learning.Preconditions.illegal;
+
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.MaskDecision;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
@@ -40,12 +42,9 @@ public final class PruneFl implements MaskPolicy {
     Double max = run.getPruning().getMaxDensity();
     Double target = run.getPruning().getTargetDensity();
     if (target != null && max != null && target > max) {
-      throw new IllegalArgumentException(
-          String.format(
-              Locale.ROOT,
-              "pruning.density is %s, so pruning.max-density must be at least that, not %s.",
-              target,
-              max));
+      throw illegal(
+          "pruning.density is %s, so pruning.max-density must be at least that, not %s.",
+          target, max);
     }
   }
 

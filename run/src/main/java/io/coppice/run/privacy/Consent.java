@@ -1,5 +1,8 @@
 package io.coppice.run.privacy;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.run.RunDefinition;
@@ -50,11 +53,11 @@ public record Consent(Optional<String> definition, int samples) {
    */
   public static Consent to(String digits) {
     String lower = digits.toLowerCase(Locale.ROOT);
-    if (!lower.matches("[0-9a-f]{16,64}")) {
-      throw new IllegalArgumentException(
-          "'%s' is not a digest; it must be %d to 64 hexadecimal digits, from 'coppice run show'."
-              .formatted(digits, LEAST_DIGITS));
-    }
+    checkArgument(
+        lower.matches("[0-9a-f]{16,64}"),
+        "'%s' is not a digest; it must be %d to 64 hexadecimal digits, from 'coppice run show'.",
+        digits,
+        LEAST_DIGITS);
     return new Consent(Optional.of(lower), SumRules.LEAST_SAMPLES);
   }
 
@@ -132,12 +135,10 @@ public record Consent(Optional<String> definition, int samples) {
     return farInput(means, fitted.channels())
         .or(
             () ->
-                areApart || SumRules.beginsWithConvolution(run)
-                    ? Optional.empty()
-                    : Optional.of(
-                        "The run does not scale this data to mean 0 and deviation 1, so"
-                            + " sums could show single samples: set data.means and"
-                            + " data.deviations."));
+                unless(
+                    areApart || SumRules.beginsWithConvolution(run),
+                    "The run does not scale this data to mean 0 and deviation 1, so sums could show"
+                        + " single samples: set data.means and data.deviations."));
   }
 
   private static Optional<String> farInput(double[] means, int channels) {
@@ -159,12 +160,10 @@ public record Consent(Optional<String> definition, int samples) {
   }
 
   private Optional<String> tooFew(String what, int found) {
-    return found >= samples
-        ? Optional.empty()
-        : Optional.of(
-            String.format(
-                what + "; in a private run there must be at least %d, or the sum could show them.",
-                found,
-                samples));
+    return unless(
+        found >= samples,
+        what + "; in a private run there must be at least %d, or the sum could show them.",
+        found,
+        samples);
   }
 }

@@ -1,5 +1,7 @@
 package io.coppice.run.privacy;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
@@ -65,14 +67,12 @@ public final class Voucher {
       return Optional.of(subject + " was not signed by partner " + agent.getPartner() + ".");
     }
     LocalDate until = LocalDate.ofEpochDay(agent.getVouchedUntil());
-    return until.isBefore(today)
-        ? Optional.of(
-            String.format(
-                "%s %s: partner %s must make a new one ('coppice keys show --line').",
-                subject,
-                agent.getVouchedUntil() == 0 ? "has no last day" : "held until " + until,
-                agent.getPartner()))
-        : Optional.empty();
+    return unless(
+        !until.isBefore(today),
+        "%s %s: partner %s must make a new one ('coppice keys show --line').",
+        subject,
+        agent.getVouchedUntil() == 0 ? "has no last day" : "held until " + until,
+        agent.getPartner());
   }
 
   private static ByteBuffer content(TrustedKey agent) {

@@ -1,5 +1,7 @@
 package io.coppice.run.settings;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.LayerStack;
@@ -61,10 +63,10 @@ public final class ModelFile {
         (text, run) -> {
           Object value = kind.reader().apply(text, run);
           Optional<String> own = inFile.apply(run);
-          if (own.isPresent() && !kind.reader().apply(own.get(), run).equals(value)) {
-            throw new IllegalArgumentException(
-                "It must be " + own.get() + " with this model.file.");
-          }
+          checkArgument(
+              own.isEmpty() || kind.reader().apply(own.get(), run).equals(value),
+              "It must be %s with this model.file.",
+              own.orElse(""));
           return value;
         },
         kind.allows(),

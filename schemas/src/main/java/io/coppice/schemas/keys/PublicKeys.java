@@ -35,10 +35,8 @@ public final class PublicKeys {
       // Same message as for a wrong length, below.
     }
     throw new IllegalArgumentException(
-        "'"
-            + text
-            + "' is not an Ed25519 public key: 60 characters of base64, as 'coppice keys show'"
-            + " prints.");
+        "'%s' is not an Ed25519 public key: 60 characters of base64, as 'coppice keys show' prints."
+            .formatted(text));
   }
 
   /** SHA-256 of its DER form in hexadecimal, to compare keys by telephone. */
