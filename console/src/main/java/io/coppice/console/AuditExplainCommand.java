@@ -34,7 +34,7 @@ final class AuditExplainCommand extends Subcommand {
       if (json) {
         out.println(explanation.json().toPrettyString());
       } else {
-        ExplanationText.print(explanation, out);
+        new ExplanationText(out).print(explanation);
       }
     }
   }

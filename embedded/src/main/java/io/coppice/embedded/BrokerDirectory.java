@@ -21,21 +21,13 @@ import org.apache.kafka.server.common.MetadataVersion;
  * <p>Kafka also locks it, but a combined broker and controller does so only after opening the
  * metadata log. This lock comes first.
  */
-final class BrokerDirectory implements AutoCloseable {
+record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
 
   private static final String LOCK_FILE = "embedded-broker.lock";
   private static final String FORMATTED_FILE = "meta.properties";
 
   /** On a full disk, Kafka fails late and without saying why. So there must be room for a round. */
   private static final long LEAST_FREE_BYTES = 24 << 20;
-
-  private final Path path;
-  private final LockFile lockFile;
-
-  private BrokerDirectory(Path path, LockFile lockFile) {
-    this.path = path;
-    this.lockFile = lockFile;
-  }
 
   /**
    * Locks the directory. A missing one is created, a new one formatted.
@@ -126,10 +118,6 @@ final class BrokerDirectory implements AutoCloseable {
                 "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"
                     + " space, and give the same command again.",
                 path, free >> 20, LEAST_FREE_BYTES >> 20));
-  }
-
-  Path path() {
-    return path;
   }
 
   /** Releases the lock. */

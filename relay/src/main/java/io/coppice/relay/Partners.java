@@ -29,8 +29,12 @@ import java.util.stream.Stream;
 /**
  * The partners that were invited: a file for each, which holds public keys only. Relays that share
  * the directory know the same partners.
+ *
+ * @param directory created with the first partner
+ * @param address of the relay, as partners know it
+ * @param evaluatorKey the key of {@link #EVALUATOR}
  */
-public final class Partners {
+public record Partners(Path directory, String address, Path evaluatorKey) {
 
   /** End of the names of partners' agents. No partner's name ends like this. */
   private static final String AGENT = "-agent";
@@ -53,21 +57,6 @@ public final class Partners {
    */
   public record Partner(
       String name, ByteBuffer invitation, LocalDate expires, Optional<TrustedKey> agent) {}
-
-  private final Path directory;
-  private final String address;
-  private final Path evaluatorKey;
-
-  /**
-   * @param directory created with the first partner
-   * @param address of the relay, as partners know it
-   * @param evaluatorKey the key of {@link #EVALUATOR}
-   */
-  Partners(Path directory, String address, Path evaluatorKey) {
-    this.directory = directory;
-    this.address = address;
-    this.evaluatorKey = evaluatorKey;
-  }
 
   /** All partners by name. */
   public List<Partner> all() {

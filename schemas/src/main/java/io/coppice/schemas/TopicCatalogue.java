@@ -26,8 +26,10 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 /**
  * Creates missing topics and checks existing ones. Wrong partitions or a wrong clean-up policy
  * could lose evidence or misplace shards, so such topics are rejected.
+ *
+ * @param prefix start of all topic names, such as {@code coppice.}
  */
-public final class TopicCatalogue {
+public record TopicCatalogue(String prefix) {
 
   private static final long TIMEOUT_SECONDS = 30;
   private static final Duration PAUSE = Duration.ofMillis(200);
@@ -77,15 +79,6 @@ public final class TopicCatalogue {
     int partitions(Topic topic) {
       return topic.partitioning() == Topic.Partitioning.BY_SHARD ? shardPartitions : runPartitions;
     }
-  }
-
-  private final String prefix;
-
-  /**
-   * @param prefix start of all topic names, such as {@code coppice.}
-   */
-  public TopicCatalogue(String prefix) {
-    this.prefix = prefix;
   }
 
   /**

@@ -47,7 +47,6 @@ class AgentServiceTest {
   @AfterEach
   void stop() {
     ring.close();
-    device.close();
   }
 
   @Test

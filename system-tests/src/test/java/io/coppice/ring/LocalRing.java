@@ -305,7 +305,7 @@ final class LocalRing extends Ring {
     started.forEach(AgentRunner::close);
     closeLogs();
     stopKeepers();
-    device.close();
+
     pruning.close();
     aggregator.close();
     if (embedded != null) {

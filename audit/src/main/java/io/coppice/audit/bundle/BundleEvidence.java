@@ -36,15 +36,7 @@ import java.util.stream.Stream;
  *
  * <p>Reading does not compare the files with the manifest; {@link #checkFiles} does.
  */
-public final class BundleEvidence implements EvidenceSource {
-
-  private final Path directory;
-  private final BundleManifest manifest;
-
-  private BundleEvidence(Path directory, BundleManifest manifest) {
-    this.directory = directory;
-    this.manifest = manifest;
-  }
+public record BundleEvidence(Path directory, BundleManifest manifest) implements EvidenceSource {
 
   /**
    * Opens a bundle.

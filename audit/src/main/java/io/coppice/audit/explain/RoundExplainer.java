@@ -39,15 +39,7 @@ import java.util.stream.Stream;
  * Explains rounds of a run. If a mask was decided after a round, folds the model and repeats the
  * decision. Memory holds a few models.
  */
-public final class RoundExplainer {
-
-  private final EvidenceSource source;
-  private final RunDefinition run;
-
-  public RoundExplainer(EvidenceSource source, RunDefinition run) {
-    this.source = source;
-    this.run = run;
-  }
+public record RoundExplainer(EvidenceSource source, RunDefinition run) {
 
   /**
    * Explains a round.

@@ -30,7 +30,7 @@ import org.apache.kafka.common.resource.ResourceType;
  * resources. A name that ends with {@code *} is a prefix. A role is a user; {@code {agent}} means
  * every agent, even within names. Comments start with {@code #}.
  */
-public final class AccessTable {
+public record AccessTable(List<Grant> grants) {
 
   /** Stands for every agent. */
   static final String AGENT = "{agent}";
@@ -61,14 +61,7 @@ public final class AccessTable {
   private static final int ITERATIONS = 4096;
 
   /** A line of the table. */
-  private record Grant(
-      String role, List<AclOperation> operations, ResourceType type, List<String> names) {}
-
-  private final List<Grant> grants;
-
-  private AccessTable(List<Grant> grants) {
-    this.grants = List.copyOf(grants);
-  }
+  record Grant(String role, List<AclOperation> operations, ResourceType type, List<String> names) {}
 
   /**
    * Reads a table.

@@ -28,24 +28,15 @@ import java.util.stream.Stream;
 import org.yaml.snakeyaml.DumperOptions;
 import org.yaml.snakeyaml.Yaml;
 
-/** Shows users how Coppice reads their data. */
-public final class DataReport {
+/**
+ * Shows users how Coppice reads their data.
+ *
+ * @param path what the user called the data
+ * @param label the column with the classes, if the user has chosen one
+ */
+public record DataReport(Path path, Optional<String> label, PrintWriter out) {
 
   private static final int MOST_LINES = 30;
-
-  private final Path path;
-  private final Optional<String> label;
-  private final PrintWriter out;
-
-  /**
-   * @param path what the user called the data
-   * @param label the column with the classes, if the user has chosen one
-   */
-  public DataReport(Path path, Optional<String> label, PrintWriter out) {
-    this.path = path;
-    this.label = label;
-    this.out = out;
-  }
 
   /** Prints classes, columns or a picture, and the command that trains on the data. */
   public void print(Datasets.Parts parts) {

@@ -20,24 +20,17 @@ import java.io.PrintWriter;
 import java.util.List;
 
 /** An explanation for people: labelled lines and tables. */
-public final class ExplanationText {
+public record ExplanationText(PrintWriter out) {
 
   private static final int NAMED_AT_MOST = 12;
 
-  private final PrintWriter out;
-
-  private ExplanationText(PrintWriter out) {
-    this.out = out;
-  }
-
-  public static void print(Explanation explanation, PrintWriter out) {
-    ExplanationText text = new ExplanationText(out);
+  public void print(Explanation explanation) {
     String round = explanation.round() < 0 ? "Initial pruning" : "Round " + explanation.round();
     out.printf("%s of run %s%n%n", round, explanation.run());
-    text.print(explanation.facts());
-    text.print(explanation.mask());
+    print(explanation.facts());
+    print(explanation.mask());
     if (explanation.decision() != null) {
-      text.print(explanation.decision(), explanation.policy());
+      print(explanation.decision(), explanation.policy());
     } else {
       out.println(
           explanation.decisionDue()

@@ -22,28 +22,20 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Predicts the classes of images with a dense and a pruned model, side by side. */
-public final class Prediction {
+/**
+ * Predicts the classes of images with a dense and a pruned model, side by side.
+ *
+ * @param data at least one image
+ * @param leftOut rows of the file that are missing in {@code data}, by position from 0
+ * @param err receives the progress on a terminal
+ * @throws UserError if the images do not fit the model's network
+ */
+public record Prediction(TrainedModel model, Dataset data, BitSet leftOut, PrintWriter err) {
 
   /** The maximum size of a batch's activations. */
   private static final long MOST_ACTIVATION_BYTES = 1L << 30;
 
-  private final TrainedModel model;
-  private final Dataset data;
-  private final BitSet leftOut;
-  private final PrintWriter err;
-
-  /**
-   * @param data at least one image
-   * @param leftOut rows of the file that are missing in {@code data}, by position from 0
-   * @param err receives the progress on a terminal
-   * @throws UserError if the images do not fit the model's network
-   */
-  public Prediction(TrainedModel model, Dataset data, BitSet leftOut, PrintWriter err) {
-    this.model = model;
-    this.data = data;
-    this.leftOut = leftOut;
-    this.err = err;
+  public Prediction {
     try {
       Predictor.checkFits(data, model.architecture());
     } catch (IllegalArgumentException e) {

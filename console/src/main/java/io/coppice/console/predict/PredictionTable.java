@@ -18,18 +18,10 @@ import java.util.OptionalDouble;
 import java.util.stream.IntStream;
 
 /** The comparison as a table for people. */
-final class PredictionTable {
+record PredictionTable(PrintWriter out, Subject subject) {
 
   /** With more layers, only their number is printed. */
   private static final int MOST_NAMES = 8;
-
-  private final PrintWriter out;
-  private final Subject subject;
-
-  PredictionTable(PrintWriter out, Subject subject) {
-    this.out = out;
-    this.subject = subject;
-  }
 
   void print(List<Comparison> comparisons) {
     printSubject();

@@ -19,15 +19,9 @@ import java.util.List;
 import java.util.Optional;
 
 /** The state of runs in a terminal: a table of all, or one run on a screen. */
-public final class StatusText {
+public record StatusText(PrintWriter out) {
 
   private static final int NAMED_AT_MOST = 12;
-
-  private final PrintWriter out;
-
-  public StatusText(PrintWriter out) {
-    this.out = out;
-  }
 
   /** Prints a table. The runs' logs must be read. */
   public void print(List<RunView> runs) {

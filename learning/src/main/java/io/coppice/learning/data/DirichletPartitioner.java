@@ -17,19 +17,16 @@ import java.util.stream.IntStream;
  * Data Silos, 2022). With a small alpha an agent sees few classes, with a large one all agents see
  * about the same. Repeated until every agent has at least 10 samples.
  */
-final class DirichletPartitioner implements Partitioner {
+record DirichletPartitioner(double alpha) implements Partitioner {
 
   private static final int LEAST_SAMPLES = 10;
   private static final int ATTEMPTS = 1000;
 
-  private final double alpha;
-
-  DirichletPartitioner(double alpha) {
+  DirichletPartitioner {
     checkArgument(
         alpha > 0 && alpha < Double.POSITIVE_INFINITY,
         "The alpha of a dirichlet partition is %s; it must be above 0.",
         alpha);
-    this.alpha = alpha;
   }
 
   @Override

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * A JSON object from a user. Every access checks its field; errors say in one sentence what is
  * wrong and what would be right.
  */
-public final class JsonObject {
+public record JsonObject(JsonNode node, String where) {
 
   private static final ObjectMapper MAPPER =
       JsonMapper.builder(
@@ -32,15 +32,10 @@ public final class JsonObject {
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
           .build();
 
-  private final JsonNode node;
-  private final String where;
-
-  private JsonObject(JsonNode node, String where) {
+  public JsonObject {
     if (!node.isObject()) {
       throw new DataFormatException(where + " must be a JSON object.");
     }
-    this.node = node;
-    this.where = where;
   }
 
   /**
@@ -68,11 +63,6 @@ public final class JsonObject {
     } catch (IOException e) {
       throw DataFormatException.unreadable(where, e);
     }
-  }
-
-  /** What the user calls the object; every message starts with it. */
-  public String where() {
-    return where;
   }
 
   /** Whether a field exists and is not null. */

@@ -10,24 +10,15 @@ import java.util.Arrays;
  *
  * <p>Rounded maps have room for whole vectors after every row, so a convolution can write them.
  * Tight maps have no gaps between rows, so they are also the features of a linear layer.
+ *
+ * @param rowPitch floats from a row to the next
+ * @param margin zeros around every map
+ * @param batch samples in the batch, with the empty ones
+ * @param samples samples in the batch, without the empty ones
  */
-final class FeatureMaps {
-
-  private final Shape shape;
-  private final int samples;
-  private final int batch;
-  private final Margin margin;
-  private final int rowPitch;
-  private final float[] values;
-
-  private FeatureMaps(Shape shape, int samples, Margin margin, int rowPitch, float[] values) {
-    this.shape = shape;
-    this.samples = samples;
-    this.batch = paddedBatch(samples);
-    this.margin = margin;
-    this.rowPitch = rowPitch;
-    this.values = values;
-  }
+@SuppressWarnings("ArrayRecordComponent") // never compared
+record FeatureMaps(
+    Shape shape, int samples, int batch, Margin margin, int rowPitch, float[] values) {
 
   /** Number of samples, including the empty ones. */
   static int paddedBatch(int samples) {
@@ -55,7 +46,7 @@ final class FeatureMaps {
     int size =
         Math.addExact(
             Math.multiplyExact(shape.channels(), plane), 2 * Kernels.SLACK + 2 * rowPitch);
-    return new FeatureMaps(shape, samples, margin, rowPitch, new float[size]);
+    return new FeatureMaps(shape, samples, paddedBatch(samples), margin, rowPitch, new float[size]);
   }
 
   /** The same values as one vector of features. */
@@ -63,7 +54,8 @@ final class FeatureMaps {
     if (!isTight()) {
       throw new IllegalStateException("Only tight feature maps are already a vector.");
     }
-    return new FeatureMaps(new Shape(shape.size(), 1, 1), samples, Margin.NONE, batch, values);
+    return new FeatureMaps(
+        new Shape(shape.size(), 1, 1), samples, batch, Margin.NONE, batch, values);
   }
 
   /** The same values in the shape of other maps: unchanged, or flattened. */
@@ -79,34 +71,6 @@ final class FeatureMaps {
   /** Whether there is room for whole vectors after every row. */
   boolean isRounded() {
     return rowPitch >= margin.columns() * batch + Kernels.withSlack(runLength());
-  }
-
-  Shape shape() {
-    return shape;
-  }
-
-  /** Samples in the batch, without the empty ones. */
-  int samples() {
-    return samples;
-  }
-
-  /** Samples in the batch, with the empty ones. */
-  int batch() {
-    return batch;
-  }
-
-  float[] values() {
-    return values;
-  }
-
-  /** Zeros around every map. */
-  Margin margin() {
-    return margin;
-  }
-
-  /** Floats from a row to the next. */
-  int rowPitch() {
-    return rowPitch;
   }
 
   /** Floats from a map to the next. */

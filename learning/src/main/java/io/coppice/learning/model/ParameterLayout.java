@@ -8,39 +8,14 @@ import java.util.stream.Collectors;
 /**
  * The order of a model's parameters: layer by layer; weight, bias, running mean, running variance;
  * row-major. Shards, masks, importance and checkpoints all use it.
+ *
+ * @param prunableSize number of parameters that a mask may prune
+ * @param prunable the tensors that a mask may prune, in order; "prunable layer l" means the l-th of
+ *     these
+ * @param tensors all tensors, in order
  */
-public final class ParameterLayout {
-
-  private final List<ParameterTensor> tensors;
-  private final List<ParameterTensor> prunable;
-  private final int size;
-  private final int prunableSize;
-
-  private ParameterLayout(List<ParameterTensor> tensors) {
-    this.tensors = List.copyOf(tensors);
-    this.prunable = tensors.stream().filter(ParameterTensor::prunable).toList();
-    this.size = tensors.isEmpty() ? 0 : tensors.getLast().end();
-    this.prunableSize = prunable.stream().mapToInt(ParameterTensor::size).sum();
-  }
-
-  /** All tensors, in order. */
-  public List<ParameterTensor> tensors() {
-    return tensors;
-  }
-
-  /** The tensors that a mask may prune, in order; "prunable layer l" means the l-th of these. */
-  public List<ParameterTensor> prunable() {
-    return prunable;
-  }
-
-  public int size() {
-    return size;
-  }
-
-  /** Number of parameters that a mask may prune. */
-  public int prunableSize() {
-    return prunableSize;
-  }
+public record ParameterLayout(
+    List<ParameterTensor> tensors, List<ParameterTensor> prunable, int size, int prunableSize) {
 
   /** Number of parameters that are always active. */
   public int fixedSize() {
@@ -50,16 +25,6 @@ public final class ParameterLayout {
   /** A layer's tensor, if the layer has one of this role. */
   public Optional<ParameterTensor> find(String layer, ParameterTensor.Role role) {
     return tensors.stream().filter(t -> t.layer().equals(layer) && t.role() == role).findFirst();
-  }
-
-  @Override
-  public boolean equals(Object other) {
-    return other instanceof ParameterLayout layout && layout.tensors.equals(tensors);
-  }
-
-  @Override
-  public int hashCode() {
-    return tensors.hashCode();
   }
 
   @Override
@@ -117,7 +82,9 @@ public final class ParameterLayout {
     }
 
     public ParameterLayout build() {
-      return new ParameterLayout(tensors);
+      List<ParameterTensor> prunable = tensors.stream().filter(ParameterTensor::prunable).toList();
+      int prunableSize = prunable.stream().mapToInt(ParameterTensor::size).sum();
+      return new ParameterLayout(List.copyOf(tensors), prunable, offset, prunableSize);
     }
   }
 }

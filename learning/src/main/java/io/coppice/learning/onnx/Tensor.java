@@ -16,8 +16,11 @@ import java.util.stream.IntStream;
 /**
  * A constant of a graph. Numbers are doubles, whatever their type in the file. {@link #BATCH}
  * stands for the batch size, which is not known.
+ *
+ * @param origin null if the values are computed from others
+ * @param whole whether the values are whole numbers: their quotients are, too
  */
-final class Tensor {
+record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Origin origin) {
 
   /** The batch size in a computed shape. */
   static final double BATCH = Double.NaN;
@@ -35,18 +38,8 @@ final class Tensor {
    */
   record Origin(String initializer, boolean transposed) {}
 
-  private final List<Integer> shape;
-  private final boolean whole;
-  private final Supplier<double[]> values;
-
-  /** Null if the values are computed from others. */
-  private final Origin origin;
-
-  private Tensor(List<Integer> shape, boolean whole, Supplier<double[]> values, Origin origin) {
-    this.shape = List.copyOf(shape);
-    this.whole = whole;
-    this.values = values;
-    this.origin = origin;
+  Tensor {
+    shape = List.copyOf(shape);
     size(shape);
   }
 
@@ -80,21 +73,8 @@ final class Tensor {
     return shape.stream().reduce(1, Math::multiplyExact);
   }
 
-  List<Integer> shape() {
-    return shape;
-  }
-
   int size() {
     return size(shape);
-  }
-
-  /** Whether the values are whole numbers: their quotients are, too. */
-  boolean whole() {
-    return whole;
-  }
-
-  Origin origin() {
-    return origin;
   }
 
   /** The values in row-major order. */
@@ -104,7 +84,7 @@ final class Tensor {
         "A constant of shape %s is too large to compute with; export the model with constants"
             + " folded.",
         shape);
-    return values.get();
+    return source.get();
   }
 
   /** The values as whole numbers. None may be {@link #BATCH}. */
@@ -124,7 +104,7 @@ final class Tensor {
   Tensor reshaped(List<Integer> other) {
     checkArgument(
         size(other) == size(), "A tensor of shape %s cannot become one of shape %s.", shape, other);
-    return new Tensor(other, whole, values, origin);
+    return new Tensor(other, whole, source, origin);
   }
 
   /** The same values as whole numbers, or as they are. */
@@ -147,7 +127,7 @@ final class Tensor {
         List.of(columns, rows),
         whole,
         () -> {
-          double[] own = values.get();
+          double[] own = source.get();
           double[] result = new double[own.length];
           Arrays.setAll(result, i -> own[i % rows * columns + i / rows]);
           return result;

@@ -15,20 +15,12 @@ import io.coppice.learning.model.ParameterLayout;
  * @param computationSecondsPerWeight one entry per prunable layer: seconds to compute with one
  *     active weight in all local steps of a round, at least 0
  */
+@SuppressWarnings("ArrayRecordComponent") // never compared
 public record CostModel(
     String name,
     double fixedSeconds,
     double communicationSecondsPerWeight,
     double[] computationSecondsPerWeight) {
-
-  public CostModel {
-    computationSecondsPerWeight = computationSecondsPerWeight.clone();
-  }
-
-  @Override
-  public double[] computationSecondsPerWeight() {
-    return computationSecondsPerWeight.clone();
-  }
 
   /** Number of prunable layers. */
   public int layers() {

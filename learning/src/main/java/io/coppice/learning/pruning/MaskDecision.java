@@ -51,23 +51,7 @@ public final class MaskDecision {
       double objectiveAfter,
       int[] removed,
       int[] regrown,
-      StopReason stopReason) {
-
-    public Result {
-      removed = removed.clone();
-      regrown = regrown.clone();
-    }
-
-    @Override
-    public int[] removed() {
-      return removed.clone();
-    }
-
-    @Override
-    public int[] regrown() {
-      return regrown.clone();
-    }
-  }
+      StopReason stopReason) {}
 
   private MaskDecision() {}
 

@@ -10,15 +10,7 @@ import java.util.BitSet;
 import java.util.List;
 
 /** Connects units with masks and models. A cut unit has no active weight that makes or reads it. */
-public final class UnitMasks {
-
-  private final Units units;
-  private final ParameterLayout layout;
-
-  public UnitMasks(Units units, ParameterLayout layout) {
-    this.units = units;
-    this.layout = layout;
-  }
+public record UnitMasks(Units units, ParameterLayout layout) {
 
   /**
    * The importance of every unit: the sum of (w x dw)² over all weights w that read it.

@@ -19,8 +19,10 @@ import java.util.TreeMap;
  * <p>Some units can only be cut together with others. A residual block adds two values, so the same
  * units must remain in both: they are one unit with two makers. A <em>group</em> is a set of units
  * that are made and read by the same layers, so a decision chooses among them.
+ *
+ * @param rows by the name of a layer, the unit of every row of its tensors
  */
-public final class Units {
+public record Units(int count, List<Layer> layers, List<Group> groups, Map<String, int[]> rows) {
 
   /**
    * A layer with weights.
@@ -66,20 +68,6 @@ public final class Units {
     }
   }
 
-  private final int count;
-  private final List<Layer> layers;
-  private final List<Group> groups;
-
-  /** By the name of a layer, the unit of every row of its tensors. */
-  private final Map<String, int[]> rows;
-
-  private Units(int count, List<Layer> layers, List<Group> groups, Map<String, int[]> rows) {
-    this.count = count;
-    this.layers = layers;
-    this.groups = groups;
-    this.rows = rows;
-  }
-
   /** The units of a network. */
   public static Units of(LayerStack stack) {
     Builder builder = new Builder();
@@ -88,24 +76,9 @@ public final class Units {
     return builder.build();
   }
 
-  /** Units are numbered from 0 to this, exclusively. */
-  public int count() {
-    return count;
-  }
-
-  /** The layers with weights, in layout order. */
-  public List<Layer> layers() {
-    return layers;
-  }
-
   /** Whether a layer is one of {@link #layers}. */
   public boolean hasWeights(String name) {
     return layers.stream().anyMatch(layer -> layer.name.equals(name));
-  }
-
-  /** In the order of their first values. */
-  public List<Group> groups() {
-    return groups;
   }
 
   /** The unit of every row of a layer's tensors. */

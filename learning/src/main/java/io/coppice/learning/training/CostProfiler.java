@@ -40,8 +40,13 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>How long.</b> The just-in-time compiler slows down the first sweeps of a small network. So
  * sweeps continue until the times have settled.
+ *
+ * @param batchSize samples per step, at least 1
+ * @param localSteps steps per round, at least 1
+ * @param withImportance whether rounds compute importance
  */
-public final class CostProfiler {
+public record CostProfiler(
+    Architecture architecture, Loss loss, int batchSize, int localSteps, boolean withImportance) {
 
   /** Density of every layer whose cost is not being measured. */
   static final double BASE_DENSITY = 0.02;
@@ -83,16 +88,8 @@ public final class CostProfiler {
    * @param secondsPerWeight seconds per round for one active weight, one entry per prunable layer,
    *     at least 0
    */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   public record Profile(double fixedSeconds, double[] secondsPerWeight) {
-
-    public Profile {
-      secondsPerWeight = secondsPerWeight.clone();
-    }
-
-    @Override
-    public double[] secondsPerWeight() {
-      return secondsPerWeight.clone();
-    }
 
     /** Seconds of a round with these numbers of active weights, one per prunable layer. */
     public double roundSeconds(int[] activeWeights) {
@@ -102,26 +99,6 @@ public final class CostProfiler {
       }
       return seconds;
     }
-  }
-
-  private final Architecture architecture;
-  private final Loss loss;
-  private final int batchSize;
-  private final int localSteps;
-  private final boolean withImportance;
-
-  /**
-   * @param batchSize samples per step, at least 1
-   * @param localSteps steps per round, at least 1
-   * @param withImportance whether rounds compute importance
-   */
-  public CostProfiler(
-      Architecture architecture, Loss loss, int batchSize, int localSteps, boolean withImportance) {
-    this.architecture = architecture;
-    this.loss = loss;
-    this.batchSize = batchSize;
-    this.localSteps = localSteps;
-    this.withImportance = withImportance;
   }
 
   /**

@@ -27,24 +27,15 @@ import java.util.Optional;
 /**
  * Checks a single record of a run: its place, its digest, and whether it fits the definition.
  * {@link RunState} and {@link ModelFold} check whether it fits the records before it. Immutable.
+ *
+ * @param shardPartitions number of partitions of the topics by shard
  */
 /*
  * A record that passes may still be forged: anybody with write access to a topic can write
  * well-formed records. The ledger's chain and the audit find forgeries later. These checks only
  * make sure that a follower can safely fold the record.
  */
-public final class RecordChecks {
-
-  private final RunDefinition run;
-  private final int shardPartitions;
-
-  /**
-   * @param shardPartitions number of partitions of the topics by shard
-   */
-  public RecordChecks(RunDefinition run, int shardPartitions) {
-    this.run = run;
-    this.shardPartitions = shardPartitions;
-  }
+public record RecordChecks(RunDefinition run, int shardPartitions) {
 
   static void definition(Entry entry, RunDefinition found, int runPartitions)
       throws UnfitRecordException {
