@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntConsumer;
 import kafka.server.KafkaConfig;
@@ -101,7 +102,7 @@ public final class EmbeddedBroker implements AutoCloseable {
         if (OldRegistration.isIn(directory.path())) {
           OldRegistration.fence(directory.path(), ports);
         }
-        Map<String, Object> settings = BrokerSettings.of(directory.path(), ports);
+        Properties settings = BrokerSettings.of(directory.path(), ports);
         settings.putAll(more);
         server = new KafkaRaftServer(new KafkaConfig(settings), Time.SYSTEM);
         server.startup();

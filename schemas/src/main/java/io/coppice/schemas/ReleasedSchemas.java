@@ -1,10 +1,6 @@
 package io.coppice.schemas;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
@@ -25,14 +21,10 @@ public final class ReleasedSchemas {
   /** The schemas by id. */
   public static SortedMap<Integer, Schema> byId() {
     SortedMap<Integer, Schema> schemas = new TreeMap<>();
-    try (InputStream file = ReleasedSchemas.class.getResourceAsStream(FILE)) {
-      for (String line : new String(file.readAllBytes(), UTF_8).lines().toList()) {
-        String[] parts = line.split(" ", 2);
-        schemas.put(Integer.parseInt(parts[0]), new Schema.Parser().parse(parts[1]));
-      }
-      return schemas;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    for (String line : Resources.text(ReleasedSchemas.class, FILE).lines().toList()) {
+      String[] parts = line.split(" ", 2);
+      schemas.put(Integer.parseInt(parts[0]), new Schema.Parser().parse(parts[1]));
     }
+    return schemas;
   }
 }

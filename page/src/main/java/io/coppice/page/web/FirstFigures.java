@@ -1,17 +1,15 @@
 package io.coppice.page.web;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.page.live.LiveLog;
 import io.coppice.run.user.Figures;
+import io.coppice.schemas.Resources;
 import io.micronaut.context.annotation.Requires;
 import io.micronaut.http.MediaType;
 import io.micronaut.http.annotation.Controller;
 import io.micronaut.http.annotation.Get;
-import java.io.IOException;
-import java.io.InputStream;
 import java.util.Set;
 
 /**
@@ -33,13 +31,10 @@ class FirstFigures {
       </div></section></main>""";
 
   private final LiveLog log;
-  private final String page;
+  private final String page = Resources.text(FirstFigures.class, "index.html");
 
-  FirstFigures(LiveLog log) throws IOException {
+  FirstFigures(LiveLog log) {
     this.log = log;
-    try (InputStream file = FirstFigures.class.getResourceAsStream("index.html")) {
-      this.page = new String(file.readAllBytes(), UTF_8);
-    }
   }
 
   @Get(produces = MediaType.TEXT_HTML)

@@ -2,9 +2,7 @@ package io.coppice.run.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
+import io.coppice.schemas.Resources;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.util.Base64;
@@ -26,17 +24,10 @@ public final class KeyWords {
   private static final int WORDS = 5;
   private static final int BITS_PER_WORD = 10;
   private static final int ITERATIONS = 200_000;
-  private static final List<String> LIST = read();
+  private static final List<String> LIST =
+      Resources.text(KeyWords.class, "words.txt").lines().toList();
 
   private KeyWords() {}
-
-  private static List<String> read() {
-    try (InputStream in = KeyWords.class.getResourceAsStream("words.txt")) {
-      return new String(in.readAllBytes(), UTF_8).lines().toList();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
 
   /**
    * Such as "maple river seven lantern acorn".

@@ -1,9 +1,6 @@
 package io.coppice.run.user;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
+import io.coppice.schemas.Resources;
 
 /** The version, as the build wrote it. */
 public final class CoppiceVersion {
@@ -12,10 +9,6 @@ public final class CoppiceVersion {
 
   /** The version, such as 0.1.0. */
   public static String read() {
-    try (InputStream in = CoppiceVersion.class.getResourceAsStream("/coppice-version.txt")) {
-      return new String(in.readAllBytes(), StandardCharsets.UTF_8).strip();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return Resources.text(CoppiceVersion.class, "/coppice-version.txt").strip();
   }
 }
