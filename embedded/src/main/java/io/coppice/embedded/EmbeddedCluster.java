@@ -3,7 +3,6 @@ package io.coppice.embedded;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.TopicCatalogue;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -17,19 +16,14 @@ import org.apache.kafka.common.utils.Utils;
 public final class EmbeddedCluster implements AutoCloseable {
 
   private final EmbeddedBroker broker;
-  private final EmbeddedRegistry registry;
-  private final TopicCatalogue.Sizing sizing;
-  private final Optional<Path> temporary;
+  private EmbeddedRegistry registry;
+  private TopicCatalogue.Sizing sizing;
 
-  private EmbeddedCluster(
-      EmbeddedBroker broker,
-      EmbeddedRegistry registry,
-      TopicCatalogue.Sizing sizing,
-      Optional<Path> temporary) {
+  /** Deleted at the end; null if the directory stays. */
+  private Path temporary;
+
+  private EmbeddedCluster(EmbeddedBroker broker) {
     this.broker = broker;
-    this.registry = registry;
-    this.sizing = sizing;
-    this.temporary = temporary;
   }
 
   /** One process reads all partitions, so more of them would only slow down transactions. */
@@ -60,7 +54,16 @@ public final class EmbeddedCluster implements AutoCloseable {
    */
   public static EmbeddedCluster start(
       Path directory, int brokerPort, int registryPort, TopicCatalogue.Sizing sizing) {
-    return start(directory, brokerPort, registryPort, sizing, Optional.empty());
+    EmbeddedCluster cluster =
+        new EmbeddedCluster(EmbeddedBroker.start(directory.resolve("broker"), brokerPort));
+    try {
+      cluster.registry = EmbeddedRegistry.start(cluster.broker.bootstrap(), registryPort);
+      cluster.sizing = ensureTopics(cluster.config(), sizing);
+      return cluster;
+    } catch (RuntimeException e) {
+      cluster.close();
+      throw e;
+    }
   }
 
   /**
@@ -72,29 +75,12 @@ public final class EmbeddedCluster implements AutoCloseable {
   public static EmbeddedCluster startTemporary(TopicCatalogue.Sizing sizing) {
     try {
       Path directory = Files.createTempDirectory("coppice-cluster-");
-      return start(directory, 0, 0, sizing, Optional.of(directory));
+      EmbeddedCluster cluster = start(directory, 0, 0, sizing);
+      cluster.temporary = directory;
+      return cluster;
     } catch (IOException e) {
       throw new EmbeddedClusterException(
           e, "No temporary directory can be made for the cluster: " + e.getMessage());
-    }
-  }
-
-  private static EmbeddedCluster start(
-      Path directory,
-      int brokerPort,
-      int registryPort,
-      TopicCatalogue.Sizing sizing,
-      Optional<Path> temporary) {
-    EmbeddedBroker broker = null;
-    EmbeddedRegistry registry = null;
-    try {
-      broker = EmbeddedBroker.start(directory.resolve("broker"), brokerPort);
-      registry = EmbeddedRegistry.start(broker.bootstrap(), registryPort);
-      ClusterConfig config = new ClusterConfig(broker.bootstrap(), registry.url());
-      return new EmbeddedCluster(broker, registry, ensureTopics(config, sizing), temporary);
-    } catch (RuntimeException e) {
-      close(broker, registry, temporary);
-      throw e;
     }
   }
 
@@ -125,25 +111,10 @@ public final class EmbeddedCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    close(broker, registry, temporary);
-  }
-
-  private static void close(
-      EmbeddedBroker broker, EmbeddedRegistry registry, Optional<Path> temporary) {
-    if (registry != null) {
-      registry.close();
-    }
-    if (broker != null) {
-      broker.close();
-    }
-    temporary.ifPresent(EmbeddedCluster::delete);
-  }
-
-  private static void delete(Path directory) {
-    try {
-      Utils.delete(directory.toFile());
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    Utils.closeQuietly(registry, "the registry");
+    broker.close();
+    if (temporary != null) {
+      Utils.closeQuietly(() -> Utils.delete(temporary.toFile()), "the cluster's directory");
     }
   }
 }

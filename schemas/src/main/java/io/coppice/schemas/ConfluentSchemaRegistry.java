@@ -50,7 +50,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     try {
       return client.register(subject, new AvroSchema(portable(schema)));
     } catch (RestClientException e) {
-      throw refused(subject, e);
+      throw refused(e, "refused the schema of " + subject);
     } catch (IOException e) {
       throw unreachable(e);
     }
@@ -64,20 +64,21 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
       if (e.getErrorCode() == SCHEMA_NOT_FOUND || e.getErrorCode() == SUBJECT_NOT_FOUND) {
         return Optional.empty();
       }
-      throw refused(subject, e);
+      throw refused(e, "refused the schema of " + subject);
     } catch (IOException e) {
       throw unreachable(e);
     }
   }
 
-  private RegistryException refused(String subject, RestClientException e) {
-    return isOfAnotherServer(e)
-        ? noRegistry(e)
-        : new RegistryException(
-            String.format(
-                "The schema registry at %s refused the schema of %s: %s",
-                url, subject, e.getMessage()),
-            e);
+  private RegistryException refused(RestClientException e, String what) {
+    boolean isAnotherServer = e.getStatus() == NOT_FOUND && e.getErrorCode() / 100 != NOT_FOUND;
+    return new RegistryException(
+        isAnotherServer
+            ? "There is no schema registry at "
+                + url
+                + ": it answers HTTP 404; check the path; Apicurio's ends in /apis/ccompat/v7."
+            : "The schema registry at %s %s: %s".formatted(url, what, e.getMessage()),
+        e);
   }
 
   @Override
@@ -89,36 +90,10 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
         throw new UnknownSchemaException(
             "The schema registry at " + url + " has no schema with id " + id + ".", e);
       }
-      if (isOfAnotherServer(e)) {
-        throw noRegistry(e);
-      }
-      throw new RegistryException(
-          "The schema registry at "
-              + url
-              + " did not return the schema with id "
-              + id
-              + ": "
-              + e.getMessage(),
-          e);
+      throw refused(e, "did not return the schema with id " + id);
     } catch (IOException e) {
       throw unreachable(e);
     }
-  }
-
-  /**
-   * A registry's own 404 has an error code of 404 and two more digits. Any other 404 comes from
-   * another kind of server.
-   */
-  private static boolean isOfAnotherServer(RestClientException e) {
-    return e.getStatus() == NOT_FOUND && e.getErrorCode() / 100 != NOT_FOUND;
-  }
-
-  private RegistryException noRegistry(RestClientException e) {
-    return new RegistryException(
-        "There is no schema registry at "
-            + url
-            + ": it answers HTTP 404; check the path; Apicurio's ends in /apis/ccompat/v7.",
-        e);
   }
 
   private UnreachableException unreachable(IOException e) {

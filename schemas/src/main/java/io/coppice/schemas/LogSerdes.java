@@ -1,5 +1,7 @@
 package io.coppice.schemas;
 
+import java.util.HashMap;
+import java.util.Map;
 import org.apache.avro.specific.SpecificRecord;
 
 /** The serdes of all topics. */
@@ -21,22 +23,24 @@ public final class LogSerdes {
   public final RecordSerde<AggregateDigests> digests;
   public final RecordSerde<Tick> ticks;
 
+  private final Map<Class<?>, RecordSerde<?>> byType = new HashMap<>();
+
   public LogSerdes(SchemaRegistry registry) {
-    runs = new RecordSerde<>(registry, TrainingRun.class);
-    commands = new RecordSerde<>(registry, RunCommand.class);
-    agents = new RecordSerde<>(registry, AgentJoined.class);
-    updates = new RecordSerde<>(registry, UpdateShard.class);
-    submissions = new RecordSerde<>(registry, UpdateSubmitted.class);
-    rounds = new RecordSerde<>(registry, LedgerEntry.class);
-    aggregates = new RecordSerde<>(registry, AggregateShard.class);
-    masks = new RecordSerde<>(registry, MaskPublished.class);
-    checkpoints = new RecordSerde<>(registry, CheckpointShard.class);
-    metrics = new RecordSerde<>(registry, MetricEntry.class);
-    rejects = new RecordSerde<>(registry, RejectedRecord.class);
-    checks = new RecordSerde<>(registry, UpdateChecked.class);
-    closes = new RecordSerde<>(registry, LedgerEntry.class);
-    digests = new RecordSerde<>(registry, AggregateDigests.class);
-    ticks = new RecordSerde<>(registry, Tick.class);
+    runs = add(registry, TrainingRun.class);
+    commands = add(registry, RunCommand.class);
+    agents = add(registry, AgentJoined.class);
+    updates = add(registry, UpdateShard.class);
+    submissions = add(registry, UpdateSubmitted.class);
+    rounds = add(registry, LedgerEntry.class);
+    aggregates = add(registry, AggregateShard.class);
+    masks = add(registry, MaskPublished.class);
+    checkpoints = add(registry, CheckpointShard.class);
+    metrics = add(registry, MetricEntry.class);
+    rejects = add(registry, RejectedRecord.class);
+    checks = add(registry, UpdateChecked.class);
+    closes = rounds;
+    digests = add(registry, AggregateDigests.class);
+    ticks = add(registry, Tick.class);
   }
 
   /**
@@ -52,22 +56,12 @@ public final class LogSerdes {
   }
 
   public RecordSerde<? extends SpecificRecord> of(Topic topic) {
-    return switch (topic) {
-      case RUNS -> runs;
-      case COMMANDS -> commands;
-      case AGENTS -> agents;
-      case UPDATES -> updates;
-      case SUBMISSIONS -> submissions;
-      case ROUNDS -> rounds;
-      case AGGREGATES, IMPORTANCE -> aggregates;
-      case MASKS -> masks;
-      case CHECKPOINTS, MODELS -> checkpoints;
-      case METRICS -> metrics;
-      case REJECTS -> rejects;
-      case CHECKS -> checks;
-      case CLOSES -> closes;
-      case DIGESTS -> digests;
-      case TICKS -> ticks;
-    };
+    return byType.get(topic.type());
+  }
+
+  private <T extends SpecificRecord> RecordSerde<T> add(SchemaRegistry registry, Class<T> type) {
+    RecordSerde<T> serde = new RecordSerde<>(registry, type);
+    byType.put(type, serde);
+    return serde;
   }
 }
