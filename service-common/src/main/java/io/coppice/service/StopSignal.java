@@ -15,16 +15,26 @@ public final class StopSignal implements AutoCloseable {
 
   private final CountDownLatch given = new CountDownLatch(1);
   private final CountDownLatch closed = new CountDownLatch(1);
-  private final Thread hook = new Thread(this::giveAndWait, "shutdown");
+  private final Thread hook;
 
   public StopSignal() {
+    this(() -> {}, Long.MAX_VALUE);
+  }
+
+  /**
+   * @param onSignal runs in another thread
+   * @param mostSeconds after which the process ends, even if the command has not cleaned up
+   */
+  public StopSignal(Runnable onSignal, long mostSeconds) {
+    hook = new Thread(() -> giveAndWait(onSignal, mostSeconds), "shutdown");
     Runtime.getRuntime().addShutdownHook(hook);
   }
 
-  private void giveAndWait() {
+  private void giveAndWait(Runnable onSignal, long mostSeconds) {
     given.countDown();
+    onSignal.run();
     try {
-      closed.await();
+      closed.await(mostSeconds, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
