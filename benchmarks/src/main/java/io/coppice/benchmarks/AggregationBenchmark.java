@@ -3,6 +3,7 @@ package io.coppice.benchmarks;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
@@ -12,19 +13,15 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
-import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
-import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -33,7 +30,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
-import java.security.PublicKey;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -77,6 +73,7 @@ public class AggregationBenchmark {
   private int threads;
 
   private final KeyPair keys = Signatures.newKeyPair();
+
   private Path directory;
   private EmbeddedCluster cluster;
   private LogSerdes serdes;
@@ -94,51 +91,53 @@ public class AggregationBenchmark {
     directory = Files.createTempDirectory("coppice-benchmark-");
     cluster = EmbeddedCluster.start(directory, 0, 0, Sizing.DEFAULT);
     ClusterConfig config = cluster.config();
-    serdes = new LogSerdes(config.newRegistry());
-    aggregator =
-        new AggregatorService(
-            new AggregatorConfig(
-                config,
-                "benchmark",
-                directory.resolve("streams"),
-                threads,
-                AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
-                0,
-                Optional.empty()),
-            cluster.sizing(),
-            serdes,
-            new SimpleMeterRegistry());
-    aggregator.start();
-
-    run = new Log(config, serdes).define(definition());
+    Log log = Log.of(config);
+    serdes = log.serdes();
+    aggregator = startAggregator(log, cluster.sizing(), directory, threads);
+    run = define(log, agents, "model.network=" + network, "rounds=10000", "encoding=float32");
     reader = new LogReader(config);
     reader.followFromStart(Topic.ROUNDS);
     reader.followFromStart(Topic.AGGREGATES);
     writer = new TransactionalWriter(config, "agents", run.id(), Duration.ofMinutes(10));
     writer.begin();
-    writer.sendByRun(Topic.MASKS, serdes.masks, run.id(), fullMask(run));
+
     for (int agent = 0; agent < agents; agent++) {
-      join(writer, serdes, run, "agent-" + agent, keys.getPublic());
+      writer.sendJoin(serdes, "agent-" + agent, Signatures.encode(keys.getPublic()), _ -> {});
     }
     writer.commit();
   }
 
-  private TrainingRun definition() {
-    return new RunDraft()
-        .set("model.network=" + network)
-        .set("rounds=10000")
-        .set("agents.expected=" + agents)
-        .set("agents.quorum=" + agents)
-        .set("agents.deadline=1h")
-        .set("pruning.policy=" + RunDefinition.CONVENTIONAL)
-        .set("encoding=float32")
-        .complete()
-        .setRunId("benchmark")
-        .setCreatedAt(Instant.now())
-        .build();
+  static AggregatorService startAggregator(Log log, Sizing sizing, Path directory, int threads) {
+    AggregatorConfig config =
+        new AggregatorConfig(
+            log.cluster(),
+            "benchmark",
+            directory.resolve("streams"),
+            threads,
+            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
+            0,
+            Optional.empty());
+    var aggregator = new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry());
+    aggregator.start();
+    return aggregator;
   }
 
-  static MaskPublished fullMask(RunDefinition run) {
+  /** Defines a dense run whose rounds wait for all agents, and publishes its mask. */
+  static RunDefinition define(Log log, int agents, String... settings) throws InterruptedException {
+    RunDraft draft = new RunDraft().set("agents.deadline=1h").set("pruning.policy=none");
+    draft.set("agents.expected=" + agents).set("agents.quorum=" + agents);
+    List.of(settings).forEach(draft::set);
+    RunDefinition run =
+        log.define(draft.complete().setRunId("benchmark").setCreatedAt(Instant.now()).build());
+    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
+      writer.begin();
+      writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), fullMask(run));
+      writer.commit();
+    }
+    return run;
+  }
+
+  private static MaskPublished fullMask(RunDefinition run) {
     Mask full = Mask.full(run.layout());
     MaskPublished mask =
         MaskPublished.newBuilder()
@@ -155,26 +154,6 @@ public class AggregationBenchmark {
     return mask;
   }
 
-  static void join(
-      TransactionalWriter writer,
-      LogSerdes serdes,
-      RunDefinition run,
-      String agent,
-      PublicKey key) {
-    writer.sendByRun(
-        Topic.AGENTS,
-        serdes.agents,
-        LogKeys.agent(run.id(), agent),
-        AgentJoined.newBuilder()
-            .setRunId(run.id())
-            .setAgentId(agent)
-            .setJoinedAt(Instant.now())
-            .setSampleCount(1)
-            .setMaxWeight(1)
-            .setPublicKey(Signatures.encode(key))
-            .build());
-  }
-
   /** Writes all updates of the next round. They stay invisible until the commit. */
   @Setup(Level.Iteration)
   public void write() {
@@ -186,32 +165,24 @@ public class AggregationBenchmark {
     float[] delta = run.initialParameters();
     writer.begin();
     for (int agent = 0; agent < agents; agent++) {
-      UpdateRecords.of(
-              run,
-              new UpdateShape(run.shards(), delta.length, 0),
-              submission(run, round, "agent-" + agent),
-              (kind, shard, from, count) ->
-                  LogTensors.encoding(TensorEncoding.FLOAT32).encode(delta, from, count),
-              Optional.of(keys.getPrivate()))
-          .send(writer, serdes);
+      update(run, round, "agent-" + agent, delta, keys).send(writer, serdes);
     }
     writer.flush();
   }
 
-  /** Without shards and signature. */
+  static UpdateRecords update(
+      RunDefinition run, int round, String agent, float[] delta, KeyPair key) {
+    Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
+    return UpdateRecords.of(
+        run,
+        new UpdateShape(run.shards(), delta.length, 0),
+        submission(run, round, agent),
+        (kind, shard, from, count) -> encoding.encode(delta, from, count),
+        Optional.of(key.getPrivate()));
+  }
+
   static UpdateSubmitted submission(RunDefinition run, int round, String agent) {
-    return UpdateSubmitted.newBuilder()
-        .setRunId(run.id())
-        .setRound(round)
-        .setAgentId(agent)
-        .setMaskVersion(0)
-        .setWeight(1)
-        .setTrainLoss(1)
-        .setTrainSeconds(1)
-        .setPayloadBytes(0)
-        .setShards(List.of())
-        .setSignature(ByteBuffer.allocate(0))
-        .build();
+    return UpdateRecords.statement(run, round, agent).setMaskVersion(0).setWeight(1).build();
   }
 
   @Benchmark
@@ -224,16 +195,21 @@ public class AggregationBenchmark {
 
   private void poll() {
     for (LogReader.Entry entry : reader.poll(Duration.ofMillis(20))) {
-      if (entry.topic() == Topic.AGGREGATES) {
-        aggregates++;
-      } else {
-        switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
-          case RoundOpened opened -> openRound = opened.getRound();
-          case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());
-          default -> {}
-        }
-      }
+      aggregates += entry.topic() == Topic.AGGREGATES ? 1 : 0;
+      openRound = Math.max(openRound, opened(entry, serdes));
     }
+  }
+
+  /** The round that an entry opens, or -1. A rejected update ends the benchmark. */
+  static int opened(LogReader.Entry entry, LogSerdes serdes) {
+    Object event =
+        entry.topic() == Topic.ROUNDS
+            ? serdes.rounds.deserialize("", entry.value()).getEvent()
+            : null;
+    if (event instanceof UpdateRejected rejected) {
+      throw new IllegalStateException(rejected.getDetail());
+    }
+    return event instanceof RoundOpened opened ? opened.getRound() : -1;
   }
 
   @TearDown

@@ -1,38 +1,29 @@
 package io.coppice.benchmarks;
 
-import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners;
 import io.coppice.relay.RelayProgram;
-import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
-import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
-import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.keys.KeyFile;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -57,9 +48,6 @@ public final class RelayLoad {
 
   /** More of Kafka's clients do not fit into one process. */
   private static final int MOST_DIRECT = 400;
-
-  /** A network of 25,000 parameters, which are two bytes each in an update. */
-  private static final String INPUT = "[350, 1, 1]";
 
   private final Path directory;
   private final int agents;
@@ -143,21 +131,18 @@ public final class RelayLoad {
   }
 
   private void measure(boolean isRelayed) throws Exception {
-    RunDefinition run = log.define(definition());
-    AggregatorConfig config =
-        new AggregatorConfig(
-            log.cluster(),
-            "benchmark",
-            directory.resolve("streams"),
-            1,
-            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
-            0,
-            Optional.empty());
-    try (AggregatorService aggregator =
-            new AggregatorService(config, SIZING, log.serdes(), new SimpleMeterRegistry());
+    // About as many parameters as LeNet-5 has twice.
+    RunDefinition run =
+        AggregationBenchmark.define(
+            log,
+            agents,
+            "model.network=mlp",
+            "model.input=[350, 1, 1]",
+            "model.classes=2",
+            "rounds=" + (WARM_UP + ROUNDS + 1));
+    try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
         LogReader reader = new LogReader(log.cluster())) {
-      aggregator.start();
-      publishMask(run);
+
       List<ClusterConfig> ways =
           isRelayed ? joinCoalition() : Collections.nCopies(agents, log.cluster());
       CountDownLatch joined = new CountDownLatch(agents);
@@ -192,31 +177,6 @@ public final class RelayLoad {
 
   private static String name(int agent) {
     return "agent-" + agent;
-  }
-
-  private TrainingRun definition() {
-    return new RunDraft()
-        .set("model.network=mlp")
-        .set("model.input=" + INPUT)
-        .set("model.classes=2")
-        .set("rounds=" + (WARM_UP + ROUNDS + 1))
-        .set("agents.expected=" + agents)
-        .set("agents.quorum=" + agents)
-        .set("agents.deadline=1h")
-        .set("pruning.policy=" + RunDefinition.CONVENTIONAL)
-        .complete()
-        .setRunId("benchmark")
-        .setCreatedAt(Instant.now())
-        .build();
-  }
-
-  private void publishMask(RunDefinition run) {
-    try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "mask", run.id())) {
-      writer.begin();
-      writer.sendByRun(
-          Topic.MASKS, log.serdes().masks, run.id(), AggregationBenchmark.fullMask(run));
-      writer.commit();
-    }
   }
 
   /** Starts a relay. Returns each agent's way through it. */
@@ -274,21 +234,13 @@ public final class RelayLoad {
       reader.followFromStart(Topic.MASKS);
       reader.followFromStart(Topic.AGGREGATES);
       writer.begin();
-      AggregationBenchmark.join(writer, serdes, run, id, key.getPublic());
+      writer.sendJoin(serdes, id, Signatures.encode(key.getPublic()), _ -> {});
       writer.commit();
       joined.countDown();
       for (int round = 0; round < run.definition().getRounds(); round++) {
         awaitRound(reader, serdes, round);
         writer.begin();
-        UpdateRecords.of(
-                run,
-                new UpdateShape(run.shards(), delta.length, 0),
-                AggregationBenchmark.submission(run, round, id),
-                (kind, shard, from, count) ->
-                    LogTensors.encoding(run.definition().getEncoding().getDelta())
-                        .encode(delta, from, count),
-                Optional.of(key.getPrivate()))
-            .send(writer, serdes);
+        AggregationBenchmark.update(run, round, id, delta, key).send(writer, serdes);
         writer.commit();
       }
     } catch (RuntimeException e) {
@@ -301,16 +253,9 @@ public final class RelayLoad {
 
   private void awaitRound(LogReader reader, LogSerdes serdes, int round) {
     while (failure == null) {
-      for (LogReader.Entry entry : reader.poll(Duration.ofMillis(200))) {
-        if (entry.topic() == Topic.ROUNDS) {
-          switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
-            case RoundOpened opened when opened.getRound() == round -> {
-              return;
-            }
-            case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());
-            default -> {}
-          }
-        }
+      if (reader.poll(Duration.ofMillis(200)).stream()
+          .anyMatch(entry -> AggregationBenchmark.opened(entry, serdes) == round)) {
+        return;
       }
     }
     throw new IllegalStateException(failure);

@@ -25,26 +25,22 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AbsenceReason;
-import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.service.Supervised;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
@@ -373,19 +369,13 @@ public final class EdgeAgent extends Supervised.Work {
 
   private void join() {
     writer.begin();
-    writer.sendByRun(
-        Topic.AGENTS,
-        log.serdes().agents,
-        LogKeys.agent(run.id(), identity.agentId()),
-        AgentJoined.newBuilder()
-            .setRunId(run.id())
-            .setAgentId(identity.agentId())
-            .setJoinedAt(Instant.now())
-            .setSampleCount(run.isPrivate() ? 1 : data.train().size())
-            .setMaxWeight(work.maxWeight())
-            .setCostProfile(profile)
-            .setPublicKey(identity.publicKey())
-            .build());
+    int samples = run.isPrivate() ? 1 : data.train().size();
+    writer.sendJoin(
+        log.serdes(),
+        identity.agentId(),
+        identity.publicKey(),
+        join ->
+            join.setSampleCount(samples).setMaxWeight(work.maxWeight()).setCostProfile(profile));
     tell(Optional.empty());
     writer.commit();
     LOG.info(

@@ -18,23 +18,19 @@ import io.coppice.run.privacy.Unblinder;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.view.Absence;
 import io.coppice.schemas.AbsenceReason;
-import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.service.Meters;
 import io.coppice.service.Supervised;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.Map;
@@ -213,20 +209,10 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
       }
       memory = KeeperMemory.create(file);
     }
+    KeeperKeys keys = memory.keys().publish(run, identity.name(), identity.key().getPrivate());
+    ByteBuffer key = Signatures.encode(identity.key().getPublic());
     writer.begin();
-    writer.sendByRun(
-        Topic.AGENTS,
-        log.serdes().agents,
-        LogKeys.agent(run.id(), identity.name()),
-        AgentJoined.newBuilder()
-            .setRunId(run.id())
-            .setAgentId(identity.name())
-            .setJoinedAt(Instant.now())
-            .setSampleCount(1)
-            .setMaxWeight(1)
-            .setPublicKey(Signatures.encode(identity.key().getPublic()))
-            .setKeeperKeys(memory.keys().publish(run, identity.name(), identity.key().getPrivate()))
-            .build());
+    writer.sendJoin(log.serdes(), identity.name(), key, join -> join.setKeeperKeys(keys));
     writer.commit();
     joining = true;
     LOG.info("keeper {} joined run {}", identity.name(), run.id());

@@ -1,15 +1,19 @@
 package io.coppice.run.log;
 
+import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
@@ -65,6 +69,19 @@ public final class TransactionalWriter implements AutoCloseable {
   /** Adds an event of the topic {@code metrics} to the transaction. */
   public void sendMetric(LogSerdes serdes, SpecificRecord event) {
     sendByRun(Topic.METRICS, serdes.metrics, runId, new MetricEntry(runId, event));
+  }
+
+  /**
+   * Asks to join the run, with one sample of weight 1.
+   *
+   * @param details changes that, or adds more
+   */
+  public void sendJoin(
+      LogSerdes serdes, String name, ByteBuffer key, Consumer<AgentJoined.Builder> details) {
+    AgentJoined.Builder joined =
+        AgentJoined.newBuilder().setRunId(runId).setAgentId(name).setJoinedAt(Instant.now());
+    details.accept(joined.setPublicKey(key).setSampleCount(1).setMaxWeight(1));
+    sendByRun(Topic.AGENTS, serdes.agents, LogKeys.agent(runId, name), joined.build());
   }
 
   /** Adds a record of a topic by shard to the transaction. */
