@@ -10,164 +10,32 @@ import java.util.Optional;
 public enum Encoding {
 
   /** IEEE 754 binary32, 4 bytes per value. */
-  FLOAT32(Float.BYTES) {
-    @Override
-    ByteBuffer write(float[] values, int from, int count) {
-      ByteBuffer out = ByteBuffer.allocate(count * Float.BYTES).order(ByteOrder.LITTLE_ENDIAN);
-      out.asFloatBuffer().put(values, from, count);
-      return out;
-    }
-
-    @Override
-    void read(ByteBuffer in, float[] values, int from, int count) {
-      in.asFloatBuffer().get(values, from, count);
-    }
-  },
+  FLOAT32(Float.BYTES),
 
   /**
    * The upper half of binary32: 8 bits of exponent, 7 of fraction; 2 bytes per value. Rounded to
    * nearest, ties to even. NaN stays NaN. Values beyond the largest BFLOAT16 become infinite.
    */
-  BFLOAT16(Short.BYTES) {
-    @Override
-    ByteBuffer write(float[] values, int from, int count) {
-      ByteBuffer out = ByteBuffer.allocate(count * Short.BYTES).order(ByteOrder.LITTLE_ENDIAN);
-      short[] halves = new short[count];
-      for (int i = 0; i < count; i++) {
-        halves[i] = (short) (round(values[from + i]) >>> 16);
-      }
-      out.asShortBuffer().put(halves);
-      return out;
-    }
-
-    @Override
-    void read(ByteBuffer in, float[] values, int from, int count) {
-      short[] halves = new short[count];
-      in.asShortBuffer().get(halves);
-      for (int i = 0; i < count; i++) {
-        values[from + i] = Float.intBitsToFloat(halves[i] << 16);
-      }
-    }
-
-    private int round(float value) {
-      int bits = Float.floatToRawIntBits(value);
-      if (Float.isNaN(value)) {
-        return bits
-            | 0x0040_0000; // quiet, so that dropping the lower half cannot turn it into an infinity
-      }
-      return bits + 0x7fff + ((bits >>> 16) & 1);
-    }
-  },
+  BFLOAT16(Short.BYTES),
 
   /**
    * Non-negative values in 1 byte each, with 5 bits of exponent and 3 of fraction ({@link
    * MiniFloats}). The first byte is the block's unit, a power of two. A value within a factor of
    * 10^9 of the block's largest is at most 1/16 off.
    */
-  UFLOAT8(Byte.BYTES) {
-    @Override
-    public long leastBytes(int count) {
-      return 1L + count;
-    }
-
-    @Override
-    ByteBuffer write(float[] values, int from, int count) {
-      MiniFloats unit = MiniFloats.of(values, from, count);
-      byte[] out = new byte[1 + count];
-      out[0] = unit.header();
-      for (int i = 0; i < count; i++) {
-        out[1 + i] = unit.code(values[from + i]);
-      }
-      return ByteBuffer.wrap(out);
-    }
-
-    @Override
-    Optional<String> defect(ByteBuffer in, int count) {
-      return MiniFloats.defect(in.get(0));
-    }
-
-    @Override
-    void read(ByteBuffer in, float[] values, int from, int count) {
-      float[] decoded = MiniFloats.ofHeader(in.get(0)).values();
-      for (int i = 0; i < count; i++) {
-        values[from + i] = decoded[in.get(1 + i) & 0xff];
-      }
-    }
-  },
+  UFLOAT8(Byte.BYTES),
 
   /**
    * The same for blocks with many zeros: the unit, a bitmap of the values that are not zero, and
    * their codes ({@link SparseBlock}).
    */
-  SPARSE_UFLOAT8(Byte.BYTES) {
-    @Override
-    public long leastBytes(int count) {
-      return SparseBlock.leastBytes(count);
-    }
-
-    @Override
-    public long mostBytes(int count) {
-      return SparseBlock.leastBytes(count) + count;
-    }
-
-    @Override
-    public int maxValues() {
-      return SparseBlock.MAX_VALUES;
-    }
-
-    @Override
-    ByteBuffer write(float[] values, int from, int count) {
-      return SparseBlock.write(values, from, count);
-    }
-
-    @Override
-    Optional<String> defect(ByteBuffer in, int count) {
-      return SparseBlock.defect(in, count);
-    }
-
-    @Override
-    void read(ByteBuffer in, float[] values, int from, int count) {
-      SparseBlock.read(in, values, from, count);
-    }
-  },
+  SPARSE_UFLOAT8(Byte.BYTES),
 
   /** Whole numbers in 4 bytes each. Values are rounded to the nearest, ties to even. */
-  INT32(Integer.BYTES) {
-    @Override
-    ByteBuffer write(float[] values, int from, int count) {
-      ByteBuffer out = ByteBuffer.allocate(count * Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
-      for (int i = from; i < from + count; i++) {
-        out.putInt((int) Math.rint(values[i]));
-      }
-      return out.flip();
-    }
-
-    @Override
-    void read(ByteBuffer in, float[] values, int from, int count) {
-      for (int i = 0; i < count; i++) {
-        values[from + i] = in.getInt(i * Integer.BYTES);
-      }
-    }
-  },
+  INT32(Integer.BYTES),
 
   /** Whole numbers in 8 bytes each. Values are rounded to the nearest, ties to even. */
-  INT64(Long.BYTES) {
-    @Override
-    ByteBuffer write(float[] values, int from, int count) {
-      ByteBuffer out = ByteBuffer.allocate(count * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
-      for (int i = from; i < from + count; i++) {
-        out.putLong((long) Math.rint(values[i]));
-      }
-      return out.flip();
-    }
-
-    @Override
-    void read(ByteBuffer in, float[] values, int from, int count) {
-      for (int i = 0; i < count; i++) {
-        values[from + i] = in.getLong(i * Long.BYTES);
-      }
-    }
-  };
+  INT64(Long.BYTES);
 
   private final int bytesPerValue;
 
@@ -185,17 +53,21 @@ public enum Encoding {
 
   /** The fewest bytes that a block of {@code count} values has. */
   public long leastBytes(int count) {
-    return (long) count * bytesPerValue;
+    return switch (this) {
+      case UFLOAT8 -> 1L + count;
+      case SPARSE_UFLOAT8 -> SparseBlock.leastBytes(count);
+      default -> (long) count * bytesPerValue;
+    };
   }
 
   /** The most bytes that a block of {@code count} values has. */
   public long mostBytes(int count) {
-    return leastBytes(count);
+    return leastBytes(count) + (this == SPARSE_UFLOAT8 ? count : 0);
   }
 
   /** The most values that a block may have. */
   public int maxValues() {
-    return Integer.MAX_VALUE;
+    return this == SPARSE_UFLOAT8 ? SparseBlock.MAX_VALUES : Integer.MAX_VALUE;
   }
 
   /**
@@ -245,11 +117,86 @@ public enum Encoding {
   }
 
   /** What is wrong with bytes of a possible length. */
-  Optional<String> defect(ByteBuffer in, int count) {
-    return Optional.empty();
+  private Optional<String> defect(ByteBuffer in, int count) {
+    return switch (this) {
+      case UFLOAT8 -> MiniFloats.defect(in.get(0));
+      case SPARSE_UFLOAT8 -> SparseBlock.defect(in, count);
+      default -> Optional.empty();
+    };
   }
 
-  abstract ByteBuffer write(float[] values, int from, int count);
+  private ByteBuffer write(float[] values, int from, int count) {
+    if (this == SPARSE_UFLOAT8) {
+      return SparseBlock.write(values, from, count);
+    }
+    ByteBuffer out = ByteBuffer.allocate((int) leastBytes(count)).order(ByteOrder.LITTLE_ENDIAN);
+    switch (this) {
+      case BFLOAT16 -> {
+        short[] halves = new short[count];
+        for (int i = 0; i < count; i++) {
+          halves[i] = (short) (round(values[from + i]) >>> 16);
+        }
+        out.asShortBuffer().put(halves);
+      }
+      case UFLOAT8 -> {
+        MiniFloats unit = MiniFloats.of(values, from, count);
+        byte[] codes = out.put(0, unit.header()).array();
+        for (int i = 0; i < count; i++) {
+          codes[1 + i] = unit.code(values[from + i]);
+        }
+      }
+      case INT32 -> {
+        for (int i = 0; i < count; i++) {
+          out.putInt(i * Integer.BYTES, (int) Math.rint(values[from + i]));
+        }
+      }
+      case INT64 -> {
+        for (int i = 0; i < count; i++) {
+          out.putLong(i * Long.BYTES, (long) Math.rint(values[from + i]));
+        }
+      }
+      default -> out.asFloatBuffer().put(values, from, count);
+    }
+    return out;
+  }
 
-  abstract void read(ByteBuffer in, float[] values, int from, int count);
+  /** The bits of a value whose upper half is the nearest bfloat16. */
+  private static int round(float value) {
+    int bits = Float.floatToRawIntBits(value);
+    if (Float.isNaN(value)) {
+      // Quiet, so that dropping the lower half cannot turn it into an infinity.
+      return bits | 0x0040_0000;
+    }
+    return bits + 0x7fff + ((bits >>> 16) & 1);
+  }
+
+  private void read(ByteBuffer in, float[] values, int from, int count) {
+    switch (this) {
+      case FLOAT32 -> in.asFloatBuffer().get(values, from, count);
+      case BFLOAT16 -> {
+        short[] halves = new short[count];
+        in.asShortBuffer().get(halves);
+        for (int i = 0; i < count; i++) {
+          values[from + i] = Float.intBitsToFloat(halves[i] << 16);
+        }
+      }
+      case UFLOAT8 -> {
+        float[] decoded = MiniFloats.ofHeader(in.get(0)).values();
+        for (int i = 0; i < count; i++) {
+          values[from + i] = decoded[in.get(1 + i) & 0xff];
+        }
+      }
+      case SPARSE_UFLOAT8 -> SparseBlock.read(in, values, from, count);
+      case INT32 -> {
+        for (int i = 0; i < count; i++) {
+          values[from + i] = in.getInt(i * Integer.BYTES);
+        }
+      }
+      case INT64 -> {
+        for (int i = 0; i < count; i++) {
+          values[from + i] = in.getLong(i * Long.BYTES);
+        }
+      }
+    }
+  }
 }

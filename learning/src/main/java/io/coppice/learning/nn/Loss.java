@@ -7,86 +7,13 @@ package io.coppice.learning.nn;
 public enum Loss {
 
   /** Binary cross-entropy of every logit against a one-hot target, mean over batch and classes. */
-  BCE_WITH_LOGITS {
-    @Override
-    double sample(float[] logits, int offset, int classes, float wanted) {
-      double sum = 0;
-      for (int c = 0; c < classes; c++) {
-        double z = logits[offset + c];
-        sum += Math.max(z, 0) - (c == wanted ? z : 0) + Math.log1p(Math.exp(-Math.abs(z)));
-      }
-      return sum / classes;
-    }
-
-    @Override
-    public double probability(float[] logits, int offset, int classes, int label) {
-      return 1 / (1 + Math.exp(-logits[offset + label]));
-    }
-
-    @Override
-    void sampleGradient(
-        float[] logits, int offset, int classes, float wanted, double weight, float[] gradient) {
-      for (int c = 0; c < classes; c++) {
-        double probability = probability(logits, offset, classes, c);
-        gradient[offset + c] = (float) ((probability - (c == wanted ? 1 : 0)) * weight / classes);
-      }
-    }
-  },
+  BCE_WITH_LOGITS,
 
   /** Cross-entropy of the softmax of the logits, mean over the batch. */
-  SOFTMAX_CROSS_ENTROPY {
-    @Override
-    double sample(float[] logits, int offset, int classes, float wanted) {
-      return logSumExp(logits, offset, classes) - logits[offset + (int) wanted];
-    }
-
-    @Override
-    public double probability(float[] logits, int offset, int classes, int label) {
-      return Math.exp(-sample(logits, offset, classes, label));
-    }
-
-    @Override
-    void sampleGradient(
-        float[] logits, int offset, int classes, float wanted, double weight, float[] gradient) {
-      double logSum = logSumExp(logits, offset, classes);
-      for (int c = 0; c < classes; c++) {
-        double probability = Math.exp(logits[offset + c] - logSum);
-        gradient[offset + c] = (float) ((probability - (c == wanted ? 1 : 0)) * weight);
-      }
-    }
-
-    private double logSumExp(float[] logits, int offset, int classes) {
-      double max = Double.NEGATIVE_INFINITY;
-      for (int c = 0; c < classes; c++) {
-        max = Math.max(max, logits[offset + c]);
-      }
-      double sum = 0;
-      for (int c = 0; c < classes; c++) {
-        sum += Math.exp(logits[offset + c] - max);
-      }
-      return max + Math.log(sum);
-    }
-  },
+  SOFTMAX_CROSS_ENTROPY,
 
   /** The square of the distance between output and scaled number, mean over the batch. */
-  SQUARED_ERROR {
-    @Override
-    double sample(float[] outputs, int offset, int count, float wanted) {
-      double error = outputs[offset] - (double) wanted;
-      return error * error;
-    }
-
-    @Override
-    public double probability(float[] outputs, int offset, int count, int label) {
-      throw new UnsupportedOperationException("A predicted number has no probability.");
-    }
-
-    @Override
-    void sampleGradient(
-        float[] outputs, int offset, int count, float wanted, double weight, float[] gradient) {
-      gradient[offset] = (float) (2 * (outputs[offset] - (double) wanted) * weight);
-    }
-  };
+  SQUARED_ERROR;
 
   /**
    * The loss summed over samples.
@@ -123,10 +50,64 @@ public enum Loss {
    * @param offset index of the sample's first logit
    * @return in [0, 1]
    */
-  public abstract double probability(float[] logits, int offset, int classes, int label);
+  public double probability(float[] logits, int offset, int classes, int label) {
+    return switch (this) {
+      case BCE_WITH_LOGITS -> 1 / (1 + Math.exp(-logits[offset + label]));
+      case SOFTMAX_CROSS_ENTROPY -> Math.exp(-sample(logits, offset, classes, label));
+      case SQUARED_ERROR ->
+          throw new UnsupportedOperationException("A predicted number has no probability.");
+    };
+  }
 
-  abstract double sample(float[] logits, int offset, int classes, float wanted);
+  private double sample(float[] logits, int offset, int classes, float wanted) {
+    return switch (this) {
+      case BCE_WITH_LOGITS -> {
+        double sum = 0;
+        for (int c = 0; c < classes; c++) {
+          double z = logits[offset + c];
+          sum += Math.max(z, 0) - (c == wanted ? z : 0) + Math.log1p(Math.exp(-Math.abs(z)));
+        }
+        yield sum / classes;
+      }
+      case SOFTMAX_CROSS_ENTROPY ->
+          logSumExp(logits, offset, classes) - logits[offset + (int) wanted];
+      case SQUARED_ERROR -> {
+        double error = logits[offset] - (double) wanted;
+        yield error * error;
+      }
+    };
+  }
 
-  abstract void sampleGradient(
-      float[] logits, int offset, int classes, float wanted, double weight, float[] gradient);
+  private void sampleGradient(
+      float[] logits, int offset, int classes, float wanted, double weight, float[] gradient) {
+    switch (this) {
+      case BCE_WITH_LOGITS -> {
+        for (int c = 0; c < classes; c++) {
+          double error = probability(logits, offset, classes, c) - (c == wanted ? 1 : 0);
+          gradient[offset + c] = (float) (error * weight / classes);
+        }
+      }
+      case SOFTMAX_CROSS_ENTROPY -> {
+        double logSum = logSumExp(logits, offset, classes);
+        for (int c = 0; c < classes; c++) {
+          double error = Math.exp(logits[offset + c] - logSum) - (c == wanted ? 1 : 0);
+          gradient[offset + c] = (float) (error * weight);
+        }
+      }
+      case SQUARED_ERROR ->
+          gradient[offset] = (float) (2 * (logits[offset] - (double) wanted) * weight);
+    }
+  }
+
+  private static double logSumExp(float[] logits, int offset, int classes) {
+    double max = Double.NEGATIVE_INFINITY;
+    for (int c = 0; c < classes; c++) {
+      max = Math.max(max, logits[offset + c]);
+    }
+    double sum = 0;
+    for (int c = 0; c < classes; c++) {
+      sum += Math.exp(logits[offset + c] - max);
+    }
+    return max + Math.log(sum);
+  }
 }
