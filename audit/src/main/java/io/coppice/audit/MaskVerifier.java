@@ -69,27 +69,14 @@ final class MaskVerifier implements AutoCloseable {
         InitialMask.of(
             run,
             parameters,
-            named ->
-                source
-                    .startMask(named)
-                    .orElseThrow(
-                        () ->
-                            Violation.missing(
-                                Topic.MASKS,
-                                partition,
-                                "The run starts from mask %d of run %s, but the log does not have"
-                                    + " it.",
-                                named.getVersion(),
-                                named.getRunId())));
+            source::startMask,
+            why -> Violation.missing(Topic.MASKS, partition, "%s", why));
     compare(
         due,
         start == null
             ? "policy " + policy.name() + " starts with"
-            : "the run starts from (mask "
-                + start.getVersion()
-                + " of run "
-                + start.getRunId()
-                + ")");
+            : "the run starts from (mask %d of run %s)"
+                .formatted(start.getVersion(), start.getRunId()));
   }
 
   /**

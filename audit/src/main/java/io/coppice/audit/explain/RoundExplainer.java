@@ -109,17 +109,8 @@ public record RoundExplainer(EvidenceSource source, RunDefinition run) {
 
   private Recomputation recomputedInitial(Mask published) {
     try {
-      Mask due =
-          InitialMask.of(
-              run,
-              InitialModel.of(source, run),
-              start ->
-                  source
-                      .startMask(start)
-                      .orElseThrow(
-                          () ->
-                              new IllegalStateException(
-                                  "the log lacks the mask that the run starts from")));
+      float[] parameters = InitialModel.of(source, run);
+      Mask due = InitialMask.of(run, parameters, source::startMask, IllegalStateException::new);
       return Recomputation.of(due.equals(published) ? List.of() : List.of("layers"));
     } catch (IllegalStateException | IllegalArgumentException e) {
       return new Recomputation(Outcome.IMPOSSIBLE, e.getMessage());

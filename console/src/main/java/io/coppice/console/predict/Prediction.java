@@ -11,8 +11,6 @@ import io.coppice.learning.training.Predictor;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.WholeFile;
-import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -81,12 +79,7 @@ public record Prediction(TrainedModel model, Dataset data, BitSet leftOut, Print
       String name = leftOut.isEmpty() ? data.name(i) : String.valueOf(row);
       lines.add(cell(name) + (leftOut.get(row) ? emptyLine : line(answers, i++)));
     }
-    try {
-      WholeFile.write(file, part -> Files.write(part, lines));
-    } catch (IOException e) {
-      throw UserError.failed(
-          e, "The predictions cannot be written to " + file + ": " + e.getMessage());
-    }
+    UserError.writing("The predictions", file, part -> Files.write(part, lines));
   }
 
   /** The cells after the name of a sample. */

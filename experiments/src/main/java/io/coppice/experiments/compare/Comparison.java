@@ -17,8 +17,6 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.StartMask;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.WholeFile;
-import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -242,11 +240,7 @@ public final class Comparison {
   }
 
   private void write(String name, String text) {
-    Path file = options.out.resolve(name);
-    try {
-      WholeFile.write(file, part -> Files.writeString(part, text));
-    } catch (IOException e) {
-      throw UserError.failed(e, file + " cannot be written: " + e.getMessage());
-    }
+    UserError.writing(
+        "The table", options.out.resolve(name), part -> Files.writeString(part, text));
   }
 }

@@ -8,6 +8,7 @@ import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.StartMask;
+import java.util.Optional;
 import java.util.function.Function;
 
 /**
@@ -27,29 +28,31 @@ public final class InitialMask {
         parameters,
         start -> {
           try (EvidenceSource evidence = new KafkaEvidence(log)) {
-            return evidence
-                .startMask(start)
-                .orElseThrow(
-                    () ->
-                        new IllegalStateException(
-                            "The run starts from mask "
-                                + start.getVersion()
-                                + " of run "
-                                + start.getRunId()
-                                + ", but the log does not have it."));
+            return evidence.startMask(start);
           }
-        });
+        },
+        IllegalStateException::new);
   }
 
   /**
    * @param parameters the initial model: all parameters in layout order
    * @param masks finds the mask that a definition names
+   * @param missing makes the exception for a mask that is not found
    */
   public static Mask of(
-      RunDefinition run, float[] parameters, Function<StartMask, MaskPublished> masks) {
+      RunDefinition run,
+      float[] parameters,
+      Function<StartMask, Optional<MaskPublished>> masks,
+      Function<String, RuntimeException> missing) {
     StartMask start = run.definition().getStart();
-    return start == null
-        ? MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters)
-        : LogTensors.fromLog(run.layout(), masks.apply(start).getLayers());
+    if (start == null) {
+      return MaskPolicy.named(run.definition().getPruning().getPolicy())
+          .initialMask(run, parameters);
+    }
+    String lack =
+        "The run starts from mask %d of run %s, but the log does not have it."
+            .formatted(start.getVersion(), start.getRunId());
+    return LogTensors.fromLog(
+        run.layout(), masks.apply(start).orElseThrow(() -> missing.apply(lack)).getLayers());
   }
 }

@@ -3,8 +3,6 @@ package io.coppice.run.user;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
-import io.coppice.schemas.WholeFile;
-import java.io.IOException;
 import java.nio.file.Path;
 
 /** The file of {@code --report}: one JSON document, written at the end, checked at the start. */
@@ -30,10 +28,6 @@ public final class ReportFile {
    * @throws UserError if the file cannot be written
    */
   public static void write(Path file, JsonNode document) {
-    try {
-      WholeFile.write(file, part -> JSON.writeValue(part.toFile(), document));
-    } catch (IOException e) {
-      throw UserError.failed(e, "The report cannot be written to " + file + ": " + e.getMessage());
-    }
+    UserError.writing("The report", file, part -> JSON.writeValue(part.toFile(), document));
   }
 }

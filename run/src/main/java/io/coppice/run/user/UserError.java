@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.WholeFile;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 
@@ -132,5 +133,18 @@ public final class UserError extends RuntimeException {
     return message == null || message.isBlank()
         ? "Unexpected error: " + failure.getClass().getSimpleName() + "."
         : failure instanceof UserError ? message : PlainText.line(message);
+  }
+
+  /**
+   * Writes a file completely or not at all.
+   *
+   * @param what begins the sentence of a failure, such as "The report"
+   */
+  public static void writing(String what, Path file, WholeFile.Content content) {
+    try {
+      WholeFile.write(file, content);
+    } catch (IOException e) {
+      throw failed(e, "%s cannot be written to %s: %s", what, file, e.getMessage());
+    }
   }
 }

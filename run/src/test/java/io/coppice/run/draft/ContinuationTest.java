@@ -61,7 +61,7 @@ class ContinuationTest {
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
     assertThat(Rules.fault(next)).isEmpty();
     run = RunDefinition.of(next, 0);
-    mask = InitialMask.of(run, parameters, null);
+    mask = InitialMask.of(run, parameters, null, null);
     return next;
   }
 

@@ -124,7 +124,7 @@ class AdaptationTest {
     int[][] parts = Partitioners.parse("dirichlet:0.5").split(data, AGENTS, seed);
     Decider decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
     Optimiser optimiser = new Optimiser(run);
-    Mask mask = InitialMask.of(run, parameters, null);
+    Mask mask = InitialMask.of(run, parameters, null, null);
     LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
       for (int round = 0; round <= run.lastRound(); round++) {
