@@ -92,9 +92,9 @@ public final class Violation extends RuntimeException {
 
   static Violation of(UnreadableLogException damage) {
     return new Violation(
-        damage.topic(),
-        damage.partition(),
-        damage.offset(),
+        damage.position().topic(),
+        damage.position().partition(),
+        damage.position().offset(),
         null,
         "",
         "The record cannot be read (" + damage.why() + ").",

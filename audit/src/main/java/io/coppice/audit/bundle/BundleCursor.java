@@ -1,5 +1,6 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.log.UnreadableLogException;
@@ -146,7 +147,7 @@ final class BundleCursor implements RecordCursor {
             ? told.getAsLong()
             : next;
     return new UnreadableLogException(
-        listed.topic(), listed.partition(), offset, reason(cause), cause);
+        new LogPosition(listed.topic(), listed.partition(), offset), reason(cause), cause);
   }
 
   private static String reason(Exception cause) {

@@ -4,20 +4,25 @@ import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
+import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.log.UnreadableLogException;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -75,9 +80,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
       return Optional.of(RunDefinition.of(run, log.timestamp()));
     } catch (RuntimeException e) {
       throw new UnreadableLogException(
-          log.topic(),
-          log.partition(),
-          log.offset(),
+          new LogPosition(log.topic(), log.partition(), log.offset()),
           "this version does not know the run's definition",
           e);
     }
@@ -198,9 +201,16 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
     if (size != file.bytes()) {
       return Optional.of(String.format("has %d bytes instead of %d", size, file.bytes()));
     }
-    return unless(
-        Sha256.of(path, read).equals(file.sha256()),
-        "has a different SHA-256 than the manifest says");
+    MessageDigest digest = ContentDigest.newSha256();
+    byte[] chunk = new byte[1 << 20];
+    try (InputStream in = Files.newInputStream(path)) {
+      for (int n = in.read(chunk); n >= 0; n = in.read(chunk)) {
+        digest.update(chunk, 0, n);
+        read.accept(n);
+      }
+    }
+    String found = HexFormat.of().formatHex(digest.digest());
+    return unless(found.equals(file.sha256()), "has a different SHA-256 than the manifest says");
   }
 
   private Set<String> extraFiles() throws IOException {

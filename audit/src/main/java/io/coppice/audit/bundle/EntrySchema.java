@@ -1,5 +1,7 @@
 package io.coppice.audit.bundle;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedRecords;
@@ -11,6 +13,8 @@ import java.util.Map;
 import org.apache.avro.AvroTypeException;
 import org.apache.avro.LogicalTypes;
 import org.apache.avro.Schema;
+import org.apache.avro.Schema.Field;
+import org.apache.avro.Schema.Type;
 import org.apache.avro.generic.GenericData;
 import org.apache.avro.generic.IndexedRecord;
 import org.apache.avro.specific.SpecificData;
@@ -41,45 +45,38 @@ final class EntrySchema {
    */
   static Schema of(Topic topic) {
     Schema schema = SCHEMAS.get(topic);
-    if (schema == null) {
-      throw new IllegalArgumentException(
-          "Topic " + topic.suffix() + " is internal; bundles do not hold it.");
-    }
+    checkArgument(schema != null, "Topic %s is internal; bundles do not hold it.", topic.suffix());
     return schema;
   }
 
   private static Schema newSchema(Topic topic) {
-    Schema timestamp = LogicalTypes.timestampMillis().addToSchema(Schema.create(Schema.Type.LONG));
-    List<Schema.Field> fields =
+    Schema timestamp = LogicalTypes.timestampMillis().addToSchema(Schema.create(Type.LONG));
+    Schema text = Schema.create(Type.STRING);
+    GenericData.setStringType(text, GenericData.StringType.String);
+    List<Field> fields =
         List.of(
-            new Schema.Field(
-                "offset", Schema.create(Schema.Type.LONG), "Offset in the partition of the log."),
-            new Schema.Field("timestamp", timestamp, "When the broker appended it."),
-            new Schema.Field(
-                "key", optional(Schema.create(Schema.Type.STRING)), "Key of the record."),
-            new Schema.Field(
+            new Field("offset", Schema.create(Type.LONG), "Offset in the partition of the log."),
+            new Field("timestamp", timestamp, "When the broker appended it."),
+            new Field("key", optional(text), "Key of the record."),
+            new Field(
                 "value",
                 optional(SpecificData.get().getSchema(topic.type())),
                 "Value of the record; null if it has none, or one that cannot be decoded."),
-            new Schema.Field(
+            new Field(
                 "valueBytes",
-                Schema.create(Schema.Type.INT),
+                Schema.create(Type.INT),
                 "Length of the value in the log, in the wire format; 0 if it has none."),
-            new Schema.Field(
+            new Field(
                 "raw",
-                optional(Schema.create(Schema.Type.BYTES)),
+                optional(Schema.create(Type.BYTES)),
                 "The value as it lies in the log, where it cannot be decoded."),
-            new Schema.Field(
-                "fault", optional(Schema.create(Schema.Type.STRING)), "Why it cannot be decoded."));
+            new Field("fault", optional(text), "Why it cannot be decoded."));
     return Schema.createRecord(
         name(topic), "A record of topic " + topic.suffix() + ".", NAMESPACE, false, fields);
   }
 
   private static Schema optional(Schema schema) {
-    if (schema.getType() == Schema.Type.STRING) {
-      GenericData.setStringType(schema, GenericData.StringType.String);
-    }
-    return Schema.createUnion(Schema.create(Schema.Type.NULL), schema);
+    return Schema.createUnion(Schema.create(Type.NULL), schema);
   }
 
   private static String name(Topic topic) {

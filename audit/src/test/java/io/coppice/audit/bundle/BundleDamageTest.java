@@ -86,9 +86,9 @@ class BundleDamageTest {
       UnreadableLogException e =
           catchThrowableOfType(UnreadableLogException.class, () -> readInto(before, 0));
       assertThat(before).isEqualTo(records.subList(0, before.size()));
-      assertThat(e.topic()).isEqualTo(Topic.AGGREGATES);
-      assertThat(e.partition()).isEqualTo(1);
-      assertThat(e.offset())
+      assertThat(e.position().topic()).isEqualTo(Topic.AGGREGATES);
+      assertThat(e.position().partition()).isEqualTo(1);
+      assertThat(e.position().offset())
           .isGreaterThan(before.isEmpty() ? -1 : before.getLast().offset())
           .isLessThanOrEqualTo(records.get(before.size()).offset());
     }
@@ -101,7 +101,7 @@ class BundleDamageTest {
     UnreadableLogException e =
         catchThrowableOfType(UnreadableLogException.class, () -> readInto(before, 0));
     assertThat(before.size()).isBetween(30, 35);
-    assertThat(e.offset()).isEqualTo(records.get(before.size()).offset());
+    assertThat(e.position().offset()).isEqualTo(records.get(before.size()).offset());
     assertThat(e).hasMessageContaining("the file ends within a block");
   }
 
@@ -119,7 +119,7 @@ class BundleDamageTest {
         read();
       } catch (UnreadableLogException e) {
         refused++;
-        assertThat(e.offset())
+        assertThat(e.position().offset())
             .isBetween(records.getFirst().offset(), records.getLast().offset() + 1);
         assertThat(e.getMessage()).contains("cannot be read: ");
       }

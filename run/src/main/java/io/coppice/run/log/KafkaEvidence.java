@@ -160,7 +160,9 @@ public final class KafkaEvidence implements EvidenceSource {
         throw e;
       } catch (KafkaException e) {
         throw new UnreadableLogException(
-            place.topic(), place.partition(), position(place), Failures.root(e).getMessage(), e);
+            new LogPosition(place.topic(), place.partition(), position(place)),
+            Failures.root(e).getMessage(),
+            e);
       }
     }
 
