@@ -7,13 +7,13 @@ import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.nio.ByteBuffer;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -25,15 +25,14 @@ final class Sessions {
 
   private static final Duration CHALLENGE = Duration.ofMinutes(2);
   private static final Duration LOGIN = Duration.ofHours(1);
-  private static final int RANDOM_BYTES = 16;
 
   private record Session(String partner, ByteBuffer key, long until) {}
 
   private final Partners partners;
   private final String address;
   private final InstantSource clock;
-  private final SecureRandom random = new SecureRandom();
-  private final String secret = randomText();
+
+  private final String secret = UUID.randomUUID().toString();
 
   /** By token. */
   private final Map<String, Session> sessions = new ConcurrentHashMap<>();
@@ -47,15 +46,9 @@ final class Sessions {
     this.clock = clock;
   }
 
-  private String randomText() {
-    byte[] bytes = new byte[RANDOM_BYTES];
-    random.nextBytes(bytes);
-    return HexFormat.of().formatHex(bytes);
-  }
-
   /** Something new to sign. */
   String challenge() {
-    String content = clock.millis() + CHALLENGE.toMillis() + "." + randomText();
+    String content = clock.millis() + CHALLENGE.toMillis() + "." + UUID.randomUUID();
     return content + "." + seal(content);
   }
 

@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,6 +28,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.apache.kafka.common.cache.Cache;
+import org.apache.kafka.common.cache.LRUCache;
 
 /**
  * Writes for all partners. Their transactions arrive in parts. Complete ones that wait share the
@@ -80,13 +81,7 @@ final class Writes implements AutoCloseable {
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
   private final Supervised<Writer> writer;
 
-  private final Map<Id, CompletableFuture<Long>> commits =
-      new LinkedHashMap<>() {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Id, CompletableFuture<Long>> eldest) {
-          return size() > REMEMBERED;
-        }
-      };
+  private final Cache<Id, CompletableFuture<Long>> commits = new LRUCache<>(REMEMBERED);
 
   /**
    * @param transactionalId must be the same after a restart, and another one for each relay
