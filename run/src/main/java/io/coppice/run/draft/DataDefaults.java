@@ -9,7 +9,6 @@ import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
@@ -92,10 +91,7 @@ public final class DataDefaults {
   /** A model that was exported from a run knows its columns and classes. */
   private static Optional<DataSpec> preparation(RunDraft draft) {
     try {
-      return draft
-          .text(FILE)
-          .filter(file -> file.toLowerCase(Locale.ROOT).endsWith(".onnx"))
-          .flatMap(file -> OnnxNetwork.preparation(Path.of(file)));
+      return onnxFile(draft).flatMap(OnnxNetwork::preparation);
     } catch (IllegalArgumentException e) {
       return Optional.empty(); // the draft says what is wrong with the file
     }
@@ -127,10 +123,8 @@ public final class DataDefaults {
 
   /** What the draft's network takes; empty if the data decides it. */
   private static Optional<Shape> input(RunDraft draft) {
-    return draft
-        .text(FILE)
-        .filter(file -> file.toLowerCase(Locale.ROOT).endsWith(".onnx"))
-        .map(file -> network(Path.of(file)).stack().input())
+    return onnxFile(draft)
+        .map(file -> network(file).stack().input())
         .or(
             () ->
                 draft
@@ -156,11 +150,11 @@ public final class DataDefaults {
 
   /** Whether the draft's network scales its input itself, as pipelines of scikit-learn do. */
   private static boolean scalesInput(RunDraft draft) {
-    return draft
-        .text(FILE)
-        .filter(file -> file.toLowerCase(Locale.ROOT).endsWith(".onnx"))
-        .filter(file -> network(Path.of(file)).stack().scalesInput())
-        .isPresent();
+    return onnxFile(draft).filter(file -> network(file).stack().scalesInput()).isPresent();
+  }
+
+  private static Optional<Path> onnxFile(RunDraft draft) {
+    return draft.text(FILE).filter(file -> file.matches("(?i).*\\.onnx")).map(Path::of);
   }
 
   private static Architecture network(Path file) {

@@ -108,7 +108,7 @@ final class DataSettings {
               throw new IllegalStateException("DataSpec reads " + key + ".");
             },
             DataSettings::text);
-    return Setting.of(key, kind, byDefault, about).otherwise(run -> null);
+    return Setting.optional(key, kind, byDefault, about);
   }
 
   private static String text(Object value) {

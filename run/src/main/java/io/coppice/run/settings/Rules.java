@@ -54,12 +54,12 @@ public final class Rules {
   private static final String REPORTS_LOSSES = "online";
 
   private final TrainingRun run;
-  private final List<Problem> problems = new ArrayList<>();
+  final List<Problem> problems = new ArrayList<>();
 
   /** Adam moves each parameter by about this much per round. */
   static final double LARGEST_ADAM_RATE = 0.1;
 
-  private Rules(TrainingRun run) {
+  Rules(TrainingRun run) {
     this.run = run;
   }
 
@@ -105,7 +105,7 @@ public final class Rules {
         setting.kind().words());
   }
 
-  private void expect(boolean holds, String key, String sentence, Object... arguments) {
+  void expect(boolean holds, String key, String sentence, Object... arguments) {
     if (!holds) {
       problems.add(new Problem(key, String.format(Locale.ROOT, sentence, arguments)));
     }

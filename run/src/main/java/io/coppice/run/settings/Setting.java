@@ -33,6 +33,11 @@ public record Setting(
     return new Setting(key, camelCase(key), kind, byDefault, run -> byDefault, about, false);
   }
 
+  /** A setting that has no value unless it is given. */
+  static Setting optional(String key, Kind kind, String byDefault, String about) {
+    return of(key, kind, byDefault, about).otherwise(run -> null);
+  }
+
   private static String camelCase(String key) {
     StringBuilder field = new StringBuilder();
     for (String word : key.split("-")) {

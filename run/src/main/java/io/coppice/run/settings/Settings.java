@@ -72,13 +72,12 @@ public final class Settings {
 
   private static final Stream<Setting> OTHERS =
       Stream.of(
-          Setting.of(
+          Setting.optional(
                   "model.file",
                   ModelFile.KIND,
                   "none",
                   "Your own network, with its initial weights")
-              .in("model")
-              .otherwise(run -> null),
+              .in("model"),
           Setting.of(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
@@ -141,7 +140,7 @@ public final class Settings {
                   "Round 0 opens when this many agents have joined")
               .in("participation.expectedAgents")
               .alwaysShown(),
-          Setting.of(
+          Setting.optional(
                   "agents.participants",
                   custom(
                           "a number of agents, or a fraction such as 0.1",
@@ -150,8 +149,7 @@ public final class Settings {
                       .needing("agents.expected"),
                   "all",
                   "Agents that each round asks; every round draws them again")
-              .in("participation.participants")
-              .otherwise(run -> null),
+              .in("participation.participants"),
           Setting.of(
                   "agents.quorum",
                   atLeast(1),
@@ -165,25 +163,23 @@ public final class Settings {
                   "1m",
                   "After this time, a round closes without stragglers if it has its quorum")
               .in("participation.deadlineMillis"),
-          Setting.of(
+          Setting.optional(
                   "agents.trusted-keys",
                   TrustedKeys.KIND,
                   "anybody may join",
                   "The only agents that may take part, each with its public key")
-              .in("trustedKeys")
-              .otherwise(run -> null),
+              .in("trustedKeys"),
           Setting.of(
                   "privacy",
                   group(Privacy::new),
                   "true with 'run start'",
                   "Whether nobody can read a single agent's update")
               .otherwise(run -> "false"),
-          Setting.of(
-                  "privacy.partners",
-                  TrustedKeys.PARTNERS,
-                  "none",
-                  "Organisations that take part with their agents")
-              .otherwise(run -> null),
+          Setting.optional(
+              "privacy.partners",
+              TrustedKeys.PARTNERS,
+              "none",
+              "Organisations that take part with their agents"),
           Setting.of(
                   "privacy.keepers",
                   custom("names of partners, such as [a, b, c]", Settings::names, Settings::list),
@@ -196,12 +192,11 @@ public final class Settings {
                   "all partners",
                   "Partners whose agents must contribute to a round")
               .otherwise(run -> String.valueOf(Math.max(LEAST_PARTNERS, partners(run).size()))),
-          Setting.of(
-                  EPSILON,
-                  number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
-                  "none",
-                  "Noise protects single records (differential privacy): 8 is usual, 1 is strict")
-              .otherwise(run -> null),
+          Setting.optional(
+              EPSILON,
+              number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
+              "none",
+              "Noise protects single records (differential privacy): 8 is usual, 1 is strict"),
           Setting.of(
                   "training.local-steps",
                   atLeast(1),
@@ -303,20 +298,18 @@ public final class Settings {
               "Share of a layer's weights that a decision in round 0 may remove"),
           Setting.of(
               "pruning.half-life", ABOVE_ZERO, "10000", "Rounds after which that share has halved"),
-          Setting.of(
-                  "pruning.max-density",
-                  FRACTION,
-                  "none",
-                  "Highest density that regrowing weights may reach")
-              .otherwise(run -> null),
-          Setting.of(
+          Setting.optional(
+              "pruning.max-density",
+              FRACTION,
+              "none",
+              "Highest density that regrowing weights may reach"),
+          Setting.optional(
                   "pruning.density",
                   FRACTION,
                   "none",
                   "Density that the policy aims for; with prunefl, max-density moves there by the"
                       + " last round")
-              .in("pruning.targetDensity")
-              .otherwise(run -> null),
+              .in("pruning.targetDensity"),
           Setting.of(
                   "pruning.target-cost",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
@@ -413,13 +406,12 @@ public final class Settings {
               .otherwise(
                   run ->
                       run.getPrivacy() == null ? Kind.word(run.getEncoding().getDelta()) : "int64"),
-          Setting.of(
+          Setting.optional(
                   "encoding.importance-share",
                   FRACTION,
                   "all",
                   "Share of the importance that agents send, the largest first; for sparse-ufloat8")
-              .in("pruning.importanceShare")
-              .otherwise(run -> null),
+              .in("pruning.importanceShare"),
           Setting.of(
               "checkpoint-every",
               atLeast(1),

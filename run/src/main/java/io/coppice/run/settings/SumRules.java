@@ -8,10 +8,8 @@ import io.coppice.run.settings.Rules.Problem;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -46,18 +44,13 @@ public final class SumRules {
   /** Weights are the root of this, so a sample may count ten times as much as another. */
   private static final double MOST_UNEVEN = 100;
 
-  private final TrainingRun run;
-  private final List<Problem> problems = new ArrayList<>();
-
-  private SumRules(TrainingRun run) {
-    this.run = run;
-  }
+  private SumRules() {}
 
   /** What could show single people, in a definition that is valid otherwise. */
   public static List<Problem> problems(TrainingRun run) {
-    SumRules rules = new SumRules(run);
+    Rules rules = new Rules(run);
     if (run.getPrivacy() != null && !RecordPrivacy.isIn(run)) {
-      rules.check();
+      check(run, rules);
     }
     return rules.problems;
   }
@@ -85,17 +78,17 @@ public final class SumRules {
     }
   }
 
-  private void check() {
+  private static void check(TrainingRun run, Rules rules) {
     LocalTraining training = run.getTraining();
     long samples = (long) training.getLocalSteps() * training.getBatchSize();
-    expect(
+    rules.expect(
         samples >= LEAST_SAMPLES,
         "training.local-steps",
         "training.local-steps times training.batch is %d; in a private run it must be at least %d,"
             + " or the sum could show single samples.",
         samples,
         LEAST_SAMPLES);
-    expect(
+    rules.expect(
         run.getParticipation().getParticipants() == null,
         "agents.participants",
         "A private run asks all agents in every round, or two sums could show what one agent adds;"
@@ -103,7 +96,7 @@ public final class SumRules {
     double rate = training.getLearningRate();
     double server = training.getServerLearningRate();
     ServerOptimiser optimiser = training.getServerOptimiser();
-    expect(
+    rules.expect(
         optimiser == ServerOptimiser.PLAIN || beginsWithConvolution(run),
         "training.server-optimiser",
         "training.server-optimiser is %s; in a private run it must be plain if the network's first"
@@ -111,7 +104,7 @@ public final class SumRules {
         Kind.word(optimiser));
     double largest =
         optimiser == ServerOptimiser.ADAM ? Rules.LARGEST_ADAM_RATE : LARGEST_SERVER_RATE;
-    expect(
+    rules.expect(
         server >= LEAST_STEP && server <= largest,
         "training.server-learning-rate",
         "training.server-learning-rate is %.3g; in a private run it must be from %s to %s, or the sum"
@@ -123,7 +116,7 @@ public final class SumRules {
     double model = optimiser == ServerOptimiser.ADAM ? 1 : server;
     double first = rate * Math.max(1, model);
     double last = rate * model * Math.pow(training.getLearningRateDecay(), run.getRounds() - 1);
-    expect(
+    rules.expect(
         last >= LEAST_STEP && first <= LARGEST_STEP,
         "training.learning-rate",
         "The learning rate of agents and server together goes from %.3g to %.3g; in a private run it"
@@ -132,7 +125,7 @@ public final class SumRules {
         last,
         LEAST_STEP,
         LARGEST_STEP);
-    expect(
+    rules.expect(
         rate <= training.getBatchSize() / LEAST_BATCH,
         "training.batch",
         "training.batch is %d; in a private run it must be at least %.0f times"
@@ -140,7 +133,7 @@ public final class SumRules {
         training.getBatchSize(),
         LEAST_BATCH);
     double range = run.getPrivacy().getRange() / rate;
-    expect(
+    rules.expect(
         range >= 1 && range <= WIDEST_RANGE,
         "privacy.range",
         "privacy.range is %.3g; it must be from 1 to %.0f times training.learning-rate, or the"
@@ -148,7 +141,7 @@ public final class SumRules {
         run.getPrivacy().getRange(),
         WIDEST_RANGE);
     List<Double> shares = run.getData() == null ? List.of() : run.getData().getShares();
-    expect(
+    rules.expect(
         !training.getClassWeights()
             || shares.isEmpty()
             || Collections.max(shares) <= MOST_UNEVEN * Collections.min(shares),
@@ -159,11 +152,5 @@ public final class SumRules {
         shares.isEmpty() ? 0 : Collections.min(shares),
         shares.isEmpty() ? 0 : Collections.max(shares),
         MOST_UNEVEN);
-  }
-
-  private void expect(boolean holds, String key, String sentence, Object... arguments) {
-    if (!holds) {
-      problems.add(new Problem(key, String.format(Locale.ROOT, sentence, arguments)));
-    }
   }
 }
