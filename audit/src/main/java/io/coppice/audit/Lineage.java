@@ -26,16 +26,9 @@ public final class Lineage {
   /**
    * Why a partner must not trust the network of a run that continues, in one sentence. Empty if it
    * follows from a private run that verifies up to the named round.
+   *
+   * @param earlier the definition that the caller has checked; a relay could swap it later
    */
-  public static Optional<String> fault(Log log, RunDefinition run) throws InterruptedException {
-    Optional<RunDefinition> earlier =
-        Continuation.from(run).flatMap(from -> log.find(Optional.of(from.getRun())));
-    return earlier.isEmpty()
-        ? Optional.of("Run " + run.id() + " continues from no run in this log.")
-        : fault(log, run, earlier.get());
-  }
-
-  /** The same for a caller who has checked the earlier definition. A relay could swap it later. */
   public static Optional<String> fault(Log log, RunDefinition run, RunDefinition earlier)
       throws InterruptedException {
     if (!earlier.isPrivate()) {

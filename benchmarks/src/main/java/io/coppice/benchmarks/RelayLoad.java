@@ -131,7 +131,7 @@ public final class RelayLoad {
   }
 
   private void measure(boolean isRelayed) throws Exception {
-    // About as many parameters as LeNet-5 has twice.
+    // A network of 25,000 parameters, which are two bytes each in an update.
     RunDefinition run =
         AggregationBenchmark.define(
             log,

@@ -28,11 +28,6 @@ public record AgentIdentity(
     LogKeys.checkName("Agent id", agentId);
   }
 
-  /** An agent that takes part in any run. */
-  public AgentIdentity(String agentId, AgentKey key) {
-    this(agentId, key, Consent.ANY, Optional.empty(), Optional.empty());
-  }
-
   ByteBuffer publicKey() {
     return key.publicKey();
   }

@@ -1,5 +1,7 @@
 package io.coppice.pruning;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AgentJoined;
@@ -95,11 +97,8 @@ final class FleetCost {
               profile.getFixedSeconds(), perWeight, MAX_SECONDS));
     }
     double speed = profile.getBytesPerSecond();
-    if (!(speed >= 1 && speed < Double.POSITIVE_INFINITY)) {
-      return Optional.of(
-          String.format("its link carries %s bytes per second; it must be at least 1.", speed));
-    }
-    return Optional.empty();
+    boolean isSpeed = speed >= 1 && speed < Double.POSITIVE_INFINITY;
+    return unless(isSpeed, "its link carries %s bytes per second; it must be at least 1.", speed);
   }
 
   private static boolean isTime(double seconds) {

@@ -1,5 +1,7 @@
 package io.coppice.pruning;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.user.Figures;
@@ -44,11 +46,8 @@ final class Patience {
       bestRound = round;
     }
     ended = round - bestRound >= rounds;
-    return ended
-        ? Optional.of(
-            String.format(
-                "no better %s than %s since round %d",
-                verdict.scoreName(), Figures.decimals(best, 4), bestRound))
-        : Optional.empty();
+    String score = Figures.decimals(best, 4);
+    return unless(
+        !ended, "no better %s than %s since round %d", verdict.scoreName(), score, bestRound);
   }
 }

@@ -12,6 +12,7 @@ import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
 import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.testing.Await;
@@ -21,6 +22,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -137,7 +139,12 @@ class AgentServiceTest {
   private AgentService agent(List<String> runs, SharedDevice on) {
     return new AgentService(
         ring.kafka(),
-        new AgentIdentity(AGENT, AgentKey.inMemory(ring.keys(AGENT))),
+        new AgentIdentity(
+            AGENT,
+            AgentKey.inMemory(ring.keys(AGENT)),
+            Consent.ANY,
+            Optional.empty(),
+            Optional.empty()),
         runs,
         run -> AgentData.of(ring.share(AGENT)),
         on,

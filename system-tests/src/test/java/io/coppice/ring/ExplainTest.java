@@ -180,7 +180,7 @@ class ExplainTest {
 
   private static String text(Explanation explanation) {
     StringWriter text = new StringWriter();
-    ExplanationText.print(explanation, new PrintWriter(text));
+    new ExplanationText(new PrintWriter(text)).print(explanation);
     return text.toString().replaceAll(" +", " ");
   }
 

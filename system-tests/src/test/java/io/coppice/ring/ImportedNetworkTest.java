@@ -97,7 +97,8 @@ class ImportedNetworkTest {
             run.loss(),
             run.dataSpec(),
             model.mask(),
-            model.parameters()),
+            model.parameters(),
+            ""),
         "1.2.3",
         file);
     OnnxNetwork pruned = OnnxNetwork.read(file);

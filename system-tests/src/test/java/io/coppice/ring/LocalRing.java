@@ -221,7 +221,8 @@ final class LocalRing extends Ring {
   AgentService bystander(String id) {
     return new AgentService(
         kafka,
-        new AgentIdentity(id, AgentKey.inMemory(keys(id))),
+        new AgentIdentity(
+            id, AgentKey.inMemory(keys(id)), Consent.ANY, Optional.empty(), Optional.empty()),
         List.of(),
         run -> AgentData.of(train),
         device,

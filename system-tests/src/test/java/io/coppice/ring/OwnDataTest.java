@@ -16,6 +16,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.model.RunModel;
+import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -24,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -97,7 +99,12 @@ class OwnDataTest {
         new AgentRunner(
             ring.kafka(),
             run,
-            new AgentIdentity(id, AgentKey.inMemory(Signatures.newKeyPair())),
+            new AgentIdentity(
+                id,
+                AgentKey.inMemory(Signatures.newKeyPair()),
+                Consent.ANY,
+                Optional.empty(),
+                Optional.empty()),
             () -> data,
             device,
             DeviceLink.LOCAL,

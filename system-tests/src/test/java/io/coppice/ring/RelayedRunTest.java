@@ -3,7 +3,6 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.audit.Lineage;
 import io.coppice.learning.data.Split;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners;
@@ -142,7 +141,7 @@ class RelayedRunTest {
     assertThat(proxy.tunnels()).isGreaterThan(3);
 
     RunDefinition next = SeriesTest.started(ring, "--from last");
-    assertThat(Lineage.fault(join("newcomer", PASSWORD), next)).isEmpty();
+    assertThat(SeriesTest.lineageFault(join("newcomer", PASSWORD), next)).isEmpty();
   }
 
   /** A measurement for docs/performance.md. Other programs disturb it, so it proves nothing. */

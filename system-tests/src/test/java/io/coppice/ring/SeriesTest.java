@@ -11,6 +11,7 @@ import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.EvidenceSource;
+import io.coppice.run.log.Log;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.view.RunView;
@@ -123,7 +124,7 @@ class SeriesTest {
             "Continues from run few,", "start without --from", "New classes: 3, 4, 5, 6, 7, 8, 9.");
     RunDefinition wider = ring.kafka().runs().getLast();
     assertThat(train(wider).masks().getLast().getActiveParameters()).isEqualTo(7850);
-    assertThat(Lineage.fault(ring.kafka(), wider).orElseThrow()).contains("that run is open");
+    assertThat(lineageFault(ring.kafka(), wider).orElseThrow()).contains("that run is open");
     auditSaysHowFarItChecked(wider);
   }
 
@@ -140,7 +141,7 @@ class SeriesTest {
   }
 
   private void partnersRefuseWhatDoesNotFollow(RunDefinition run) throws InterruptedException {
-    assertThat(Lineage.fault(ring.kafka(), run)).isEmpty();
+    assertThat(lineageFault(ring.kafka(), run)).isEmpty();
     ByteBuffer other = ByteBuffer.allocate(32);
     assertRefused(run, r -> r.getModel().getTensors().getLast().setSha256(other), "weights differ");
     assertRefused(run, r -> r.getModel().setOnnx(other), "weights differ");
@@ -163,7 +164,7 @@ class SeriesTest {
       throws InterruptedException {
     TrainingRun forged = TrainingRun.newBuilder(run.definition()).build();
     change.accept(forged);
-    assertThat(Lineage.fault(ring.kafka(), RunDefinition.of(forged, run.since())).orElseThrow())
+    assertThat(lineageFault(ring.kafka(), RunDefinition.of(forged, run.since())).orElseThrow())
         .contains(why);
   }
 
@@ -191,5 +192,10 @@ class SeriesTest {
 
     @Override
     public void close() {}
+  }
+
+  static Optional<String> lineageFault(Log log, RunDefinition run) throws InterruptedException {
+    String earlier = run.definition().getModel().getFrom().getRun();
+    return Lineage.fault(log, run, log.find(Optional.of(earlier)).orElseThrow());
   }
 }

@@ -105,7 +105,15 @@ class FramePredictionTest {
     StringWriter out = new StringWriter();
     new FramePrediction(
             new TrainedModel(
-                "any", 0, 0, mlp, Loss.SOFTMAX_CROSS_ENTROPY, DataSpec.numbered(10), full, nothing),
+                "any",
+                0,
+                0,
+                mlp,
+                Loss.SOFTMAX_CROSS_ENTROPY,
+                DataSpec.numbered(10),
+                full,
+                nothing,
+                ""),
             new PrintWriter(out),
             Duration.ZERO)
         .run(source.toString(), Integer.MAX_VALUE, answers);

@@ -39,7 +39,8 @@ class PredictionTest {
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(architecture.classes()),
             full,
-            parameters),
+            parameters,
+            ""),
         data,
         leftOut,
         nowhere);

@@ -158,7 +158,8 @@ class SideBySideTest {
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(3),
             half,
-            parameters);
+            parameters,
+            "");
     return new Subject(
         model,
         model,

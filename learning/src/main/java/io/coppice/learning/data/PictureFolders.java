@@ -129,7 +129,7 @@ final class PictureFolders {
 
     /** The pictures in it, and in all folders in it. */
     Stream<Path> allPictures() {
-      return Stream.concat(pictures.stream(), folders.stream().flatMap(Folder::allPictures));
+      return all(Folder::pictures);
     }
 
     /** The pictures of a class that are named after another one, and marked as its mask. */

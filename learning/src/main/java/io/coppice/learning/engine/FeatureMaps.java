@@ -11,10 +11,10 @@ import java.util.Arrays;
  * <p>Rounded maps have room for whole vectors after every row, so a convolution can write them.
  * Tight maps have no gaps between rows, so they are also the features of a linear layer.
  *
- * @param rowPitch floats from a row to the next
- * @param margin zeros around every map
- * @param batch samples in the batch, with the empty ones
  * @param samples samples in the batch, without the empty ones
+ * @param batch samples in the batch, with the empty ones
+ * @param margin zeros around every map
+ * @param rowPitch floats from a row to the next
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record FeatureMaps(

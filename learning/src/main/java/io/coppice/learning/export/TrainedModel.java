@@ -31,19 +31,6 @@ public record TrainedModel(
     float[] parameters,
     String privacy) {
 
-  /** A model that was trained without noise. */
-  public TrainedModel(
-      String run,
-      int round,
-      int maskVersion,
-      Architecture architecture,
-      Loss loss,
-      DataSpec data,
-      Mask mask,
-      float[] parameters) {
-    this(run, round, maskVersion, architecture, loss, data, mask, parameters, "");
-  }
-
   /**
    * @throws IllegalArgumentException if mask or parameters belong to another architecture
    */

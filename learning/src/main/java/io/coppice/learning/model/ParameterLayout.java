@@ -9,10 +9,10 @@ import java.util.stream.Collectors;
  * The order of a model's parameters: layer by layer; weight, bias, running mean, running variance;
  * row-major. Shards, masks, importance and checkpoints all use it.
  *
- * @param prunableSize number of parameters that a mask may prune
+ * @param tensors all tensors, in order
  * @param prunable the tensors that a mask may prune, in order; "prunable layer l" means the l-th of
  *     these
- * @param tensors all tensors, in order
+ * @param prunableSize number of parameters that a mask may prune
  */
 public record ParameterLayout(
     List<ParameterTensor> tensors, List<ParameterTensor> prunable, int size, int prunableSize) {

@@ -17,8 +17,8 @@ import java.util.stream.IntStream;
  * A constant of a graph. Numbers are doubles, whatever their type in the file. {@link #BATCH}
  * stands for the batch size, which is not known.
  *
- * @param origin null if the values are computed from others
  * @param whole whether the values are whole numbers: their quotients are, too
+ * @param origin null if the values are computed from others
  */
 record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Origin origin) {
 

@@ -90,12 +90,7 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
         int padding = Math.max(0, (windows - 1) * axis.stride() + axis.span() - pixels);
         int less = padding / 2;
         boolean upper = automatic.equals("SAME_UPPER");
-        return new Axis(
-            axis.size(),
-            axis.stride(),
-            upper ? less : padding - less,
-            upper ? padding - less : less,
-            axis.dilation());
+        return upper ? padded(axis, less, padding - less) : padded(axis, padding - less, less);
       }
       default ->
           throw attributes.refused(
@@ -106,13 +101,10 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
   /** With another window for the pixels that do not fill one. */
   private static Axis prolonged(Axis axis, int pixels) {
     int rest = (axis.padded(pixels) - axis.span()) % axis.stride();
-    return rest <= 0
-        ? axis
-        : new Axis(
-            axis.size(),
-            axis.stride(),
-            axis.before(),
-            axis.after() + axis.stride() - rest,
-            axis.dilation());
+    return rest <= 0 ? axis : padded(axis, axis.before(), axis.after() + axis.stride() - rest);
+  }
+
+  private static Axis padded(Axis axis, int before, int after) {
+    return new Axis(axis.size(), axis.stride(), before, after, axis.dilation());
   }
 }

@@ -94,7 +94,7 @@ public final class MaskDecision {
     double numerator = importanceOf(keep, importance, layout);
     double denominator = seconds(keep, cost);
     MaskGrowth growth =
-        MaskGrowth.from(keep, layout.prunable(), importance, cost, numerator, denominator);
+        new MaskGrowth(keep, layout.prunable(), importance, cost, numerator, denominator);
     StopReason stopReason = growth.run(limit);
     Mask after = Mask.of(layout, keep);
     return new Result(

@@ -25,18 +25,10 @@ final class MaskGrowth {
    */
   private static final double MARGIN = 1e-8;
 
-  private final List<LayerCandidates> layers;
+  private final List<LayerCandidates> layers = new ArrayList<>();
   private final List<BitSet> keep;
   private double numerator;
   private double denominator;
-
-  private MaskGrowth(
-      List<BitSet> keep, List<LayerCandidates> layers, double numerator, double denominator) {
-    this.keep = keep;
-    this.layers = layers;
-    this.numerator = numerator;
-    this.denominator = denominator;
-  }
 
   /**
    * Finds the candidates that may be taken.
@@ -46,27 +38,24 @@ final class MaskGrowth {
    * @param numerator importance of what is kept
    * @param denominator seconds of a round with what is kept
    */
-  static MaskGrowth from(
+  MaskGrowth(
       List<BitSet> keep,
       List<ParameterTensor> tensors,
       float[] importance,
       CostModel cost,
       double numerator,
       double denominator) {
-    double ratio = numerator / denominator;
-    List<LayerCandidates> layers = new ArrayList<>();
+    this.keep = keep;
+    this.numerator = numerator;
+    this.denominator = denominator;
+    double ratio = ratio() * (1 - MARGIN);
+
     for (int l = 0; l < keep.size(); l++) {
       layers.add(
           new LayerCandidates(
-              keep.get(l),
-              tensors.get(l),
-              importance,
-              cost.secondsPerWeight(l),
-              ratio * (1 - MARGIN)));
+              keep.get(l), tensors.get(l), importance, cost.secondsPerWeight(l), ratio));
     }
-    MaskGrowth growth = new MaskGrowth(keep, layers, numerator, denominator);
-    growth.narrow();
-    return growth;
+    narrow();
   }
 
   private void narrow() {

@@ -99,22 +99,7 @@ public final class UnitDecision {
       double maxDecrease,
       double bound,
       double enough) {
-    return new UnitDecision(units, costs, active)
-        .decide(active, importance, steps, maxDecrease, bound, enough);
-  }
-
-  /** The cost of a network with these units. */
-  public static double cost(Units units, BitSet active, double[] costs) {
-    return new UnitDecision(units, costs, active).cost();
-  }
-
-  private Result decide(
-      BitSet active,
-      double[] importance,
-      int[] steps,
-      double maxDecrease,
-      double bound,
-      double enough) {
+    UnitDecision network = new UnitDecision(units, costs, active);
     List<Queue> queues = new ArrayList<>();
     for (int g = 0; g < steps.length; g++) {
       Units.Group group = units.groups().get(g);
@@ -131,13 +116,14 @@ public final class UnitDecision {
       }
     }
     BitSet left = (BitSet) active.clone();
-    while (cost() > bound) {
+    while (network.cost() > bound) {
       Queue best = null;
       double lowest = Double.POSITIVE_INFINITY;
       for (Queue queue : queues) {
         List<Integer> block = queue.next();
         if (!block.isEmpty()) {
-          double ratio = sum(importance, block) / Math.min(saved(block), cost() - enough);
+          double ratio =
+              sum(importance, block) / Math.min(network.saved(block), network.cost() - enough);
           if (best == null || ratio <= lowest) {
             best = queue;
             lowest = ratio;
@@ -145,14 +131,19 @@ public final class UnitDecision {
         }
       }
       if (best == null) {
-        return new Result(left, cost(), false);
+        return new Result(left, network.cost(), false);
       }
       List<Integer> block = best.next();
       block.forEach(left::clear);
-      cut(block);
+      network.cut(block);
       best.cut += block.size();
     }
-    return new Result(left, cost(), true);
+    return new Result(left, network.cost(), true);
+  }
+
+  /** The cost of a network with these units. */
+  public static double cost(Units units, BitSet active, double[] costs) {
+    return new UnitDecision(units, costs, active).cost();
   }
 
   private double cost() {

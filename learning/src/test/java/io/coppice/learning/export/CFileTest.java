@@ -192,7 +192,8 @@ class CFileTest {
 
   private static TrainedModel with(DataSpec data, Architecture architecture) {
     TrainedModel m = TestModels.of(architecture, 5);
-    return new TrainedModel("run", 1, 1, architecture, m.loss(), data, m.mask(), m.parameters());
+    return new TrainedModel(
+        "run", 1, 1, architecture, m.loss(), data, m.mask(), m.parameters(), "");
   }
 
   private void compare(TrainedModel model, boolean int8) throws Exception {

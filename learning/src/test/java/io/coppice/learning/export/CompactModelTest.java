@@ -88,7 +88,8 @@ class CompactModelTest {
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(architecture.classes()),
             mask,
-            parameters);
+            parameters,
+            "");
     TrainedModel compact = CompactModel.of(model);
 
     float[] expected = logits(model);
@@ -127,7 +128,7 @@ class CompactModelTest {
 
   private static TrainedModel with(
       float[] parameters, Architecture network, TrainedModel model, Mask mask) {
-    return new TrainedModel("run", 1, 1, network, model.loss(), model.data(), mask, parameters);
+    return new TrainedModel("run", 1, 1, network, model.loss(), model.data(), mask, parameters, "");
   }
 
   /** Prunes all weights that make one unit of every group. Only its bias is left. */
@@ -167,7 +168,8 @@ class CompactModelTest {
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(10),
             mask,
-            parameters);
+            parameters,
+            "");
     TrainedModel compact = CompactModel.of(model);
     assertThat(distance(logits(compact), logits(model))).isLessThan(1e-5);
     assertThat(compact.layout().tensors())

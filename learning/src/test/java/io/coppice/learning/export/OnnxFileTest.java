@@ -245,6 +245,11 @@ class OnnxFileTest {
         file, model.clearMetadataProps().addAllMetadataProps(scaling).build().toByteArray());
     assertThat(OnnxNetwork.preparation(file))
         .contains(DataSpec.numbered(10).scaledBy(PixelScaling.CIFAR10));
+
+    model.addMetadataPropsBuilder().setKey("coppice.data").setValue("{");
+    Files.write(file, model.build().toByteArray());
+    assertThatThrownBy(() -> OnnxNetwork.preparation(file))
+        .hasMessageEndingWith("The metadata coppice.data is broken: it is not JSON.");
   }
 
   @Test
@@ -291,7 +296,15 @@ class OnnxFileTest {
     TrainedModel plain = TestModels.of(new Architecture("mlp", data.inputs(), 1, window, 2), 3);
     TrainedModel model =
         new TrainedModel(
-            "r", 6, 2, plain.architecture(), plain.loss(), data, plain.mask(), plain.parameters());
+            "r",
+            6,
+            2,
+            plain.architecture(),
+            plain.loss(),
+            data,
+            plain.mask(),
+            plain.parameters(),
+            "");
     Path file = write(model);
     float[] logits = new float[2 * inputs.size()];
     try (Network network =
@@ -375,7 +388,8 @@ class OnnxFileTest {
             Loss.SQUARED_ERROR,
             data,
             plain.mask(),
-            plain.parameters());
+            plain.parameters(),
+            "");
     FloatBuffer sample = FloatBuffer.wrap(new float[] {1, -2, 0.5f});
     try (OrtSession session = RUNTIME.createSession(write(model).toString());
         OnnxTensor tensor = OnnxTensor.createTensor(RUNTIME, sample, new long[] {1, 3, 1, 1});

@@ -51,7 +51,8 @@ class SavedModelTest {
         Loss.SOFTMAX_CROSS_ENTROPY,
         data,
         RandomMask.of(COLOURED.layout(), 0.3, 5),
-        InitialParameters.of(COLOURED, 4));
+        InitialParameters.of(COLOURED, 4),
+        "");
   }
 
   @BeforeEach

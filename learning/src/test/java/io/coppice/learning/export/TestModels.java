@@ -28,7 +28,8 @@ final class TestModels {
         Loss.SOFTMAX_CROSS_ENTROPY,
         DataSpec.numbered(architecture.classes()),
         mask,
-        parameters(stack.layout(), mask, seed));
+        parameters(stack.layout(), mask, seed),
+        "");
   }
 
   /** Keeps a different share of the weights in each layer, from a tenth to nine tenths. */

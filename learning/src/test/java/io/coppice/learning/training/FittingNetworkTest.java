@@ -58,11 +58,11 @@ class FittingNetworkTest {
     assertThat(small.meanLoss()).isCloseTo(whole.meanLoss(), within(1e-5));
     assertSame(small.activeDelta(), whole.activeDelta(), mask, units, active);
     try (Evaluator evaluator = new Evaluator(architecture, loss, BATCH)) {
-      Evaluation small = evaluator.evaluate(model, mask, data);
+      Evaluation ofSmall = evaluator.evaluate(model, mask, data);
       mask.zeroPruned(model);
-      Evaluation whole = evaluator.evaluate(model, Mask.full(layout), data);
-      assertThat(small.meanLoss()).isCloseTo(whole.meanLoss(), within(1e-5));
-      assertThat(small.answers()).isEqualTo(whole.answers());
+      Evaluation ofWhole = evaluator.evaluate(model, Mask.full(layout), data);
+      assertThat(ofSmall.meanLoss()).isCloseTo(ofWhole.meanLoss(), within(1e-5));
+      assertThat(ofSmall.answers()).isEqualTo(ofWhole.answers());
     }
   }
 

@@ -113,16 +113,7 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
 
   /** A run by its id; the newest if the id is empty. */
   public Optional<RunDefinition> find(Optional<String> runId) {
-    return find(runId, new IgnoredLog());
-  }
-
-  /**
-   * A run by its id; the newest if the id is empty.
-   *
-   * @param ignored gets every record that defines no run
-   */
-  public Optional<RunDefinition> find(Optional<String> runId, IgnoredRecord.Listener ignored) {
-    return runs(ignored).stream()
+    return runs().stream()
         .filter(run -> runId.isEmpty() || run.id().equals(runId.get()))
         .reduce((older, newer) -> newer);
   }

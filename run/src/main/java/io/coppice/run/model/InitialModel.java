@@ -1,5 +1,6 @@
 package io.coppice.run.model;
 
+import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
@@ -57,14 +58,12 @@ public final class InitialModel {
   }
 
   private static void check(RunDefinition run, float[] parameters) {
-    ImportedNetwork.changed(run, parameters)
-        .ifPresent(
-            tensor -> {
-              throw new IllegalStateException(
-                  String.format(
-                      "The initial values of %s in run %s differ from those in the definition.",
-                      tensor.name(), run.id()));
-            });
+    Optional<ParameterTensor> changed = ImportedNetwork.changed(run, parameters);
+    if (changed.isPresent()) {
+      throw new IllegalStateException(
+          "The initial values of %s in run %s differ from those in the definition."
+              .formatted(changed.get().name(), run.id()));
+    }
   }
 
   /**

@@ -242,11 +242,8 @@ public final class RunFollower implements AutoCloseable {
     return new IgnoredRecord(
         LogPosition.of(entry),
         IgnoredRecord.Reason.DUPLICATE,
-        "The checkpoint before round "
-            + shard.getRound()
-            + " already has shard "
-            + shard.getShard()
-            + ".");
+        "The checkpoint before round %d already has shard %d."
+            .formatted(shard.getRound(), shard.getShard()));
   }
 
   private void takeLedger(LedgerEvent event) {

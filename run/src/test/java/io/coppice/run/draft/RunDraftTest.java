@@ -333,7 +333,8 @@ class RunDraftTest {
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(network.classes()),
             mask,
-            parameters),
+            parameters,
+            ""),
         "1",
         file);
 
