@@ -135,7 +135,7 @@ class BundleDamageTest {
     Files.delete(file);
     assertThat(unreadable())
         .hasMessageContaining("the file " + FILE + " is missing")
-        .extracting(UnreadableLogException::offset)
+        .extracting(e -> e.position().offset())
         .isEqualTo(records.getFirst().offset());
   }
 

@@ -33,9 +33,8 @@ public final class StepTime {
           trainer.train(samples, indices, steps, parameters, mask, 0, null);
           return (CpuClock.nanos() - start) / 1e6;
         };
-    time.applyAsDouble(1); // loads classes
     // The least of several times, because disturbances only add time.
-    double one = Double.POSITIVE_INFINITY;
+    double one = time.applyAsDouble(1); // loads classes
     double more = Double.POSITIVE_INFINITY;
     long end = System.nanoTime() + NANOS;
     do {
