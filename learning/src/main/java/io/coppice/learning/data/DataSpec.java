@@ -165,7 +165,7 @@ public record DataSpec(
     } catch (JsonMappingException e) {
       throw new IllegalArgumentException(problem(e), e);
     } catch (JsonProcessingException e) {
-      throw new IllegalArgumentException(e.getOriginalMessage(), e);
+      throw new IllegalArgumentException("The description of the data cannot be read.", e);
     }
   }
 
@@ -194,7 +194,7 @@ public record DataSpec(
           place.substring(1) + " must have the kind number or category.";
       case MismatchedInputException wrong ->
           place.substring(1) + " must be " + allowed(wrong.getTargetType()) + ".";
-      default -> place.substring(1) + " cannot be read: " + e.getOriginalMessage();
+      default -> place.substring(1) + " is too large, or of another kind than it must be.";
     };
   }
 
