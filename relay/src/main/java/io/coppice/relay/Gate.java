@@ -256,7 +256,7 @@ final class Gate implements NettyServerCustomizer {
      */
     private long takeOverHandshake() {
       synchronized (Gate.this) {
-        boolean floods = client.due - System.nanoTime() > SLACK / 10;
+        boolean floods = client.due - System.nanoTime() > SLACK / 10 || client.bytes >= MOST_BYTES;
         address.due -= floods ? 0 : paid;
         paid = 0;
         return floods ? HANDSHAKE : TURN;
