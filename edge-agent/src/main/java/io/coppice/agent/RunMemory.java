@@ -6,6 +6,8 @@ import io.coppice.schemas.AbsenceReason;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
@@ -38,6 +40,20 @@ public final class RunMemory {
     Runtime java = Runtime.getRuntime();
     java.gc();
     return java.maxMemory() - java.totalMemory() + java.freeMemory();
+  }
+
+  /**
+   * From now on, collects garbage whenever the heap has grown by a fifth. By itself, the serial
+   * collector lets old garbage pile up until the heap has its greatest size.
+   */
+  static void keepHeapNear(long bytes) {
+    Runtime java = Runtime.getRuntime();
+    boolean hasGrown = java.totalMemory() > 1.2 * bytes;
+    if (hasGrown) {
+      java.gc();
+    }
+    long next = hasGrown ? Math.max(bytes, java.totalMemory()) : bytes;
+    CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS).execute(() -> keepHeapNear(next));
   }
 
   /** What a run needs at its peak, while its network is dense. docs/operations.md has the rule. */

@@ -78,6 +78,7 @@ public final class SharedDevice {
    */
   public static SharedDevice forOneAgent() {
     SharedDevice device = new SharedDevice(1, RunMemory::freeHeap);
+    RunMemory.keepHeapNear(Runtime.getRuntime().totalMemory());
     WarmUp.start(device.used.completeOnTimeout(null, PATIENCE_SECONDS, TimeUnit.SECONDS));
     return device;
   }
