@@ -57,7 +57,7 @@ final class PredictCommand extends Subcommand {
     }
     if (frames != null) {
       List.of("--data", "--batch", "--report").forEach(this::checkUnusedWithFrames);
-      new FramePrediction(chosen.read(), out)
+      new FramePrediction(chosen.read(), out, FramePrediction.USUAL_WARM_UP)
           .run(
               frames,
               images == null ? Integer.MAX_VALUE : images,

@@ -24,8 +24,13 @@ public final class Signatures {
   private Signatures() {}
 
   public static KeyPair newKeyPair() {
+    return newKeyPair(ALGORITHM);
+  }
+
+  /** A new key pair of an algorithm that every Java platform has. */
+  public static KeyPair newKeyPair(String algorithm) {
     try {
-      return KeyPairGenerator.getInstance(ALGORITHM).generateKeyPair();
+      return KeyPairGenerator.getInstance(algorithm).generateKeyPair();
     } catch (NoSuchAlgorithmException e) {
       throw missing(e);
     }
@@ -118,6 +123,6 @@ public final class Signatures {
   }
 
   private static AssertionError missing(NoSuchAlgorithmException e) {
-    return new AssertionError("every Java platform since 15 has Ed25519", e);
+    return new AssertionError("every Java platform since 24 has this algorithm", e);
   }
 }

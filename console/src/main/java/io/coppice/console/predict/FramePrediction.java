@@ -30,7 +30,7 @@ import java.util.Optional;
  */
 public final class FramePrediction {
 
-  private static final Duration USUAL_WARM_UP = Duration.ofSeconds(1);
+  public static final Duration USUAL_WARM_UP = Duration.ofSeconds(1);
 
   /** A person can read so many rows at once, and then one per pause. */
   private static final int FIRST_ROWS = 20;
@@ -68,15 +68,9 @@ public final class FramePrediction {
 
   /**
    * @param out receives the answers
-   */
-  public FramePrediction(TrainedModel model, PrintWriter out) {
-    this(model, out, USUAL_WARM_UP);
-  }
-
-  /**
    * @param warmUp time before the first picture, for the just-in-time compiler
    */
-  FramePrediction(TrainedModel model, PrintWriter out, Duration warmUp) {
+  public FramePrediction(TrainedModel model, PrintWriter out, Duration warmUp) {
     this.model = model;
     this.out = out;
     this.warmUp = warmUp;

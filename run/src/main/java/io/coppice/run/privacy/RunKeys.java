@@ -1,5 +1,7 @@
 package io.coppice.run.privacy;
 
+import static io.coppice.schemas.Signatures.newKeyPair;
+
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
@@ -7,23 +9,13 @@ import io.coppice.schemas.Signatures;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
-import java.security.KeyPairGenerator;
-import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 
 /** A keeper's private keys for one run. Without them, what agents sent in the run stays secret. */
 public record RunKeys(KeyPair x25519, KeyPair mlKem) {
 
   public static RunKeys create() {
-    return new RunKeys(pair(HybridKem.X25519), pair(HybridKem.ML_KEM));
-  }
-
-  private static KeyPair pair(String algorithm) {
-    try {
-      return KeyPairGenerator.getInstance(algorithm).generateKeyPair();
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every Java platform since 24 has " + algorithm, e);
-    }
+    return new RunKeys(newKeyPair(HybridKem.X25519), newKeyPair(HybridKem.ML_KEM));
   }
 
   /**
