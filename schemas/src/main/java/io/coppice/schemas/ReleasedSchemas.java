@@ -1,6 +1,5 @@
 package io.coppice.schemas;
 
-
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
