@@ -65,7 +65,7 @@ public final class Coppice implements Callable<Integer> {
       LogFile.record(e);
       System.err.printf(
           "'coppice %s' needs libraries that are not in the archive for partners, which works only"
-              + " through a relay: take the whole Coppice from its repository.%n",
+              + " through a relay: take the archive coppice-VERSION-PLATFORM.tar.gz.%n",
           args[0]);
       System.exit(FAILED);
     }

@@ -10,6 +10,7 @@ import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.log.Log;
+import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
@@ -66,7 +67,9 @@ final class HostCommand extends Subcommand {
           "%nPartners reach this machine at %s. The page is at %s%n",
           coalition.address(), services.page());
       if (coalition.partners().all().isEmpty()) {
-        out.printf("%nInvite them in another terminal:%n  coppice invite PARTNER PARTNER ...%n");
+        out.printf(
+            "%nInvite them in another terminal:%n  %s invite PARTNER PARTNER ...%n",
+            Shell.coppice());
       }
       out.println("Ctrl-C ends it. A new start continues where this one stops.");
       stop.await();

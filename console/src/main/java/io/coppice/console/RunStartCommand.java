@@ -15,6 +15,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Protection;
 import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
+import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
@@ -139,14 +140,15 @@ final class RunStartCommand extends Subcommand {
       RunDefinition defined = define(log, weights, run);
       if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
         out.printf(
-            "The run is finished. To get its model:%n  coppice model export %s --out"
-                + " model.onnx%s%n",
-            defined.id(), cluster.given());
+            "The run is finished. To get its model:%n  %s model export %s --out model.onnx%s%n",
+            Shell.coppice(), defined.id(), cluster.given());
       } else if (watch) {
         out.println();
         RunWatchCommand.watch(log, defined, stop, cluster.given(), out);
       } else {
-        out.printf("%nTo watch it:%n  coppice run watch %s%s%n", defined.id(), cluster.given());
+        out.printf(
+            "%nTo watch it:%n  %s run watch %s%s%n",
+            Shell.coppice(), defined.id(), cluster.given());
       }
     }
   }

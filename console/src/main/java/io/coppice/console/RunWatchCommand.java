@@ -3,6 +3,7 @@ package io.coppice.console;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
+import io.coppice.run.user.Shell;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
@@ -45,8 +46,8 @@ final class RunWatchCommand extends Subcommand {
         out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());
       } else {
         out.printf(
-            "%nRun %s continues. To watch it again:%n  coppice run watch %s%s%n",
-            run.id(), run.id(), options);
+            "%nRun %s continues. To watch it again:%n  %s run watch %s%s%n",
+            run.id(), Shell.coppice(), run.id(), options);
       }
     }
   }

@@ -125,7 +125,7 @@ class CoppiceTest {
     assertThat(run.exitCode()).isZero();
     assertThat(run.out())
         .contains(
-            "After 2 rounds", "Verified: 4 updates", "./coppice tail rounds --dir " + directory);
+            "After 2 rounds", "Verified: 4 updates", "  coppice tail rounds --dir " + directory);
     JsonNode figures = JSON.readTree(report.toFile());
     assertThat(figures.get("rounds")).hasSize(2);
     assertThat(figures.get("settings").get("agents.expected").asInt()).isEqualTo(2);

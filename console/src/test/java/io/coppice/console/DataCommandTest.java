@@ -26,7 +26,7 @@ class DataCommandTest {
         .startsWith(TABLE + ": 456 samples for training and 113 for tests, in 2 classes")
         .containsPattern("malignant +170 +37.3 %")
         .containsPattern("mean radius +14.118 +3.5252 +numbers")
-        .endsWith("  ./coppice demo --data " + TABLE + System.lineSeparator());
+        .endsWith("  coppice demo --data " + TABLE + System.lineSeparator());
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.coppice.service;
 
+import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import java.nio.file.Files;
@@ -77,7 +78,7 @@ public class BrokerOptions {
   }
 
   static String given(String name, Object value) {
-    return value == null ? "" : " " + name + " " + value;
+    return value == null ? "" : " " + name + " " + Shell.quoted(value);
   }
 
   /**

@@ -16,6 +16,7 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.settings.SumRules;
+import io.coppice.run.user.Shell;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -74,9 +75,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     }
 
     out.printf(
-        "%nTo train on it:%n  ./coppice demo --data %s%s%s%n",
-        quoted(path.toString()),
-        label.map(column -> " --label " + quoted(column)).orElse(""),
+        "%nTo train on it:%n  %s demo --data %s%s%s%n",
+        Shell.coppice(),
+        Shell.quoted(path),
+        label.map(column -> " --label " + Shell.quoted(column)).orElse(""),
         needsMlp ? " --model mlp" : "");
   }
 
@@ -88,11 +90,6 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     }
   }
 
-  /** As a shell needs it. */
-  private static String quoted(String text) {
-    return text.matches("[\\p{L}\\p{N}_./:~+-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
-  }
-
   /** Prints that the data fits a run, and how to take part. */
   public static void printFit(Path path, Dataset fitted, Path file, PrintWriter out) {
     out.printf("%s fits %s.%n", path, file);
@@ -100,8 +97,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     printIfFew(fitted.people(), out);
     out.println();
     printLabels(fitted, fitted.spec(), out);
-    out.printf(
-        "%nStart your agent with:%n  export COPPICE_AGENT_DATA=%s%n", quoted(path.toString()));
+    out.printf("%nStart your agent with:%n  export COPPICE_AGENT_DATA=%s%n", Shell.quoted(path));
   }
 
   private static void printLabels(Dataset data, DataSpec spec, PrintWriter out) {

@@ -11,6 +11,7 @@ import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.Log;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
@@ -118,7 +119,7 @@ public final class Comparison {
     }
     table.print(out);
     say("%nThe figures are in %s. To see the curves again:", options.out);
-    say("  ./coppice page --dir %s", options.out);
+    say("  %s page --dir %s", Shell.coppice(), Shell.quoted(options.out));
   }
 
   private void say(String line, Object... values) {

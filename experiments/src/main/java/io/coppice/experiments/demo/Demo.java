@@ -15,6 +15,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Protection;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
+import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Failures;
@@ -200,12 +201,14 @@ public final class Demo {
     say(
         "%nThe log is in %s (%s). To read it:",
         directory, Figures.bytes(DiskSpace.used(directory)));
-    say("  ./coppice page --dir %s     (the page again)", directory);
-    say("  ./coppice tail rounds --dir %s", directory);
-    say("  ./coppice audit verify %s --dir %s", run.id(), directory);
-    say("  ./coppice serve --dir %s     (a broker for your own tools)", directory);
+    String coppice = Shell.coppice();
+    String dir = Shell.quoted(directory);
+    say("  %s page --dir %s     (the page again)", coppice, dir);
+    say("  %s tail rounds --dir %s", coppice, dir);
+    say("  %s audit verify %s --dir %s", coppice, run.id(), dir);
+    say("  %s serve --dir %s     (a broker for your own tools)", coppice, dir);
     say("%nTo use the model:");
-    say("  ./coppice predict --dir %s --data NEW-DATA --predictions answers.csv", directory);
-    say("  ./coppice model export --dir %s --out model.onnx", directory);
+    say("  %s predict --dir %s --data NEW-DATA --predictions answers.csv", coppice, dir);
+    say("  %s model export --dir %s --out model.onnx", coppice, dir);
   }
 }

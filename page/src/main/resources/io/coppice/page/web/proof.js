@@ -41,7 +41,7 @@ export function proofView(live, redraw) {
       <section>
         <h2>Do not take this page’s word for it</h2>
         <p class="lead">The same check, on a machine that you trust:</p>
-        <pre>./coppice audit verify ${id} --bootstrap ${live.cluster.bootstrap} --registry ${live.cluster.registry}</pre>
+        <pre>coppice audit verify ${id} --bootstrap ${live.cluster.bootstrap} --registry ${live.cluster.registry}</pre>
         ${status.seal
           ? html`<p class="lead">The seal ${status.finishedAt ? 'of the run' : `after ${roundName(status.closedRounds - 1)}`} is
               <code>${status.seal}</code>. Everybody who took part must see the same one.</p>`
