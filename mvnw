@@ -29,8 +29,9 @@
 #   MVNW_VERBOSE - true: enable verbose log; debug: trace the mvnw script; others: silence the output
 # ----------------------------------------------------------------------------
 
-# Coppice: find a JDK 25 even where the default java is older.
-. "$(dirname "$0")/.mvn/find-jdk.sh"
+# Coppice: find a JDK 25 even where the default java is older, or offer to download one.
+coppice_root=$(dirname "$0")
+. "$coppice_root/.mvn/find-jdk.sh"
 
 set -euf
 [ "${MVNW_VERBOSE-}" != debug ] || set -x

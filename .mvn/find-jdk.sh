@@ -1,10 +1,16 @@
-# Sourced by ./mvnw and ./coppice: points JAVA_HOME at a JDK 25 or newer, or says what to install.
-# Looks at JAVA_HOME, then at java on the PATH, then in the usual places of Linux, macOS, SDKMAN!, asdf and jEnv.
+# shellcheck shell=sh
+# Points JAVA_HOME at a JDK that is new enough, or offers to download one. Source it in the project's directory, or
+# name that in coppice_root.
+# Looks at JAVA_HOME, at java on the PATH, at earlier downloads, and in the usual places of Linux, macOS, SDKMAN!, asdf
+# and jEnv.
+
+coppice_mvn=$(CDPATH='' cd "${coppice_root:-.}/.mvn" && pwd)
+coppice_needed=$(sed -n 's/^version \([0-9]*\).*/\1/p' "$coppice_mvn/jdk.txt")
 
 coppice_jdk_is_new_enough() {
   [ -x "$1/bin/javac" ] && [ -r "$1/release" ] || return 1
   coppice_major=$(sed -n 's/^JAVA_VERSION="\{0,1\}\([0-9]*\).*/\1/p' "$1/release")
-  [ "${coppice_major:-0}" -ge 25 ]
+  [ "${coppice_major:-0}" -ge "$coppice_needed" ]
 }
 
 coppice_find_jdk() {
@@ -19,7 +25,7 @@ coppice_find_jdk() {
   else
     coppice_candidates=""
   fi
-  for coppice_home in "$coppice_candidates" \
+  for coppice_home in "$coppice_candidates" "$coppice_mvn"/jdk/* \
     /usr/lib/jvm/* /usr/java/* /opt/java/* /opt/jdk* \
     /Library/Java/JavaVirtualMachines/*/Contents/Home \
     "${HOME-}"/Library/Java/JavaVirtualMachines/*/Contents/Home \
@@ -31,8 +37,13 @@ coppice_find_jdk() {
       return 0
     fi
   done
-  echo "Coppice needs a JDK 25 or newer and found none: install one (for example Eclipse Temurin 25) or point JAVA_HOME at it." >&2
   return 1
 }
 
-coppice_find_jdk || exit 1
+if ! coppice_find_jdk; then
+  "$coppice_mvn/download-jdk" || exit 1
+  coppice_find_jdk || {
+    echo "$coppice_mvn/jdk is damaged: delete it, and try again." >&2
+    exit 1
+  }
+fi

@@ -91,7 +91,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The launcher needs all jars in target/lib, without those of earlier builds. -->
+      <!-- The launcher needs all jars in target/lib, without those of earlier builds and versions. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-clean-plugin</artifactId>
@@ -107,6 +107,15 @@
               <filesets>
                 <fileset>
                   <directory>${project.build.directory}/lib</directory>
+                </fileset>
+                <fileset>
+                  <directory>${project.build.directory}</directory>
+                  <includes>
+                    <include>coppice-console-*.jar</include>
+                  </includes>
+                  <excludes>
+                    <exclude>${project.build.finalName}.jar</exclude>
+                  </excludes>
                 </fileset>
               </filesets>
             </configuration>
