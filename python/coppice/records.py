@@ -5,6 +5,7 @@ import io
 import json
 import math
 import struct
+from collections.abc import Iterator
 from typing import Any
 
 import fastavro
@@ -107,6 +108,20 @@ class Schema:
             return_record_name=True, return_record_name_override=True)
         assert isinstance(record, dict)
         return named_event(record)
+
+    def changed(self, value: Any, kind: Any = None) -> Iterator[str]:
+        """The optional fields that do not have their default, also in inner records. Such as Privacy.epsilon."""
+        kind = kind or self._schema
+        if isinstance(kind, list):
+            kind = next(option for option in kind if option != "null")
+        if isinstance(value, list):
+            yield from (name for item in value for name in self.changed(item, kind["items"]))
+        elif isinstance(value, dict):
+            record = short(kind if isinstance(kind, str) else kind["name"])
+            for name, field in self._fields[record].items():
+                if "default" in field and value[name] != field["default"]:
+                    yield f"{record}.{name}"
+                yield from self.changed(value[name], field["type"])
 
     def encode(self, record: Record) -> bytes:
         out = io.BytesIO(self._header)

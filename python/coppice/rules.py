@@ -24,6 +24,8 @@ Fault = tuple[str, str]
 
 def run_faults(run: Run, partner: Partner, open_runs: bool) -> Iterator[Fault]:
     """Why neither agent nor keeper take part in a run."""
+    if run.unknown:
+        yield f"this package does not know {', '.join(sorted(run.unknown))}; upgrade to the operator's version", "LOG"
     if run.is_private:
         if run.partners[partner.name] != public_bytes(partner.key):
             yield f"it knows {partner.name} by another key; ask the operator for a new run", "KEYS"

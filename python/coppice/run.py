@@ -11,6 +11,24 @@ from coppice.relay import END, START, WAIT, Entry, Log
 SLACK_MILLIS = 60_000  # the brokers' clocks may differ
 MOST_VOID_ROUNDS = 3  # in a row; then a private run opens no more
 
+# Schemas come from the relay, which may be newer. Every new field of a definition is optional; these are today's.
+KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
+    "TrainingRun": "initialPruning shardValues checkpointEvery initialSeed start signatures trustedKeys privacy model"
+                   " data",
+    "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights",
+    "Participation": "participants",
+    "PruningPolicy": "maxDensity importance targetDensity decisions importanceShare targetCost",
+    "Evaluation": "patience",
+    "CostCoefficients": "fleetQuantile",
+    "TrustedKey": "partner voucher vouchedUntil",
+    "Privacy": "epsilon",
+    "ModelDefinition": "onnx from builtIn",
+    "TensorDefinition": "pruned",
+    "DataDefinition": "label shares columns ignored leftOut pictureSize pictureColours pictureFit targetMean"
+                      " targetDeviation targetUnit",
+    "DataColumn": "mean deviation fill values",
+}.items() for field in fields.split())
+
 
 @dataclass(frozen=True)
 class Run:
@@ -20,6 +38,7 @@ class Run:
     digest: bytes  # of the definition
     partition: int  # the same in all topics by run
     since: int  # no record of the run is older
+    unknown: frozenset[str] = frozenset()  # its settings that only a newer version knows
 
     @property
     def id(self) -> str:
@@ -58,8 +77,10 @@ class Run:
 
 def read_run(log: Log, entry: Entry) -> Run:
     newest = log.own_schema("runs")
-    definition = log.schema_of(entry.value).decode(entry.value, newest)
-    return Run(definition, newest.digest(definition), entry.partition, entry.timestamp - SLACK_MILLIS)
+    written = log.schema_of(entry.value)
+    definition = written.decode(entry.value, newest)
+    unknown = frozenset(written.changed(written.decode(entry.value))) - KNOWN_SETTINGS
+    return Run(definition, newest.digest(definition), entry.partition, entry.timestamp - SLACK_MILLIS, unknown)
 
 
 class Runs:

@@ -1,11 +1,17 @@
 """The examples in docs/log-format.md."""
 
+import json
 import math
+import types
+from pathlib import Path
 
+import fastavro
 import numpy as np
 from conftest import read_schema
 
-from coppice.records import decode_values, encode_values, integer, real
+from coppice.records import Schema, decode_values, encode_values, integer, real
+from coppice.rules import run_faults
+from coppice.run import KNOWN_SETTINGS, read_run
 
 EVENTS = "709f432a9bb8b05937246e649eba60dee2a6836524031be799e67f325823c926"
 AGGREGATES = "27f32fbbfac2fbbbce58b10752144b5a7446d4b91e4ba90ffdee305e915980e8"
@@ -41,3 +47,26 @@ def test_values_survive_their_encodings() -> None:
 
 def test_every_nan_has_the_same_digest() -> None:
     assert real(-math.nan) == real(math.nan) != integer(0)
+
+
+def test_a_run_with_a_setting_of_a_newer_version_is_refused(root: Path, bundle: Path) -> None:
+    lines = (root / "schemas/src/main/resources/io/coppice/schemas/released-schemas.txt").read_text().splitlines()
+    today = json.loads([line for line in lines if '"name":"TrainingRun"' in line][-1].split(" ", 1)[1])
+    optional = {f"{record}.{name}" for record, fields in Schema(1, json.dumps(today))._fields.items()
+                for name, field in fields.items() if "default" in field}
+    assert optional == KNOWN_SETTINGS, "implement a new setting or refuse it in 'unsupported', and then list it"
+
+    training = next(field["type"] for field in today["fields"] if field["name"] == "training")
+    training["fields"].append({"name": "clipping", "type": "double", "default": 0.0})
+    newer = Schema(2, json.dumps(today))
+    log = types.SimpleNamespace(own_schema=lambda topic: newer, schema_of=lambda value: newer)
+    with (bundle / "runs-0.avro").open("rb") as file:
+        definition = {**next(fastavro.reader(file))["value"], "createdAt": 0}
+
+    def first_fault(clipping: float) -> str:
+        definition["training"]["clipping"] = clipping
+        run = read_run(log, types.SimpleNamespace(value=newer.encode(definition), partition=0, timestamp=0))
+        return next(run_faults(run, None, False))[0]
+
+    assert "does not know LocalTraining.clipping; upgrade" in first_fault(0.5)
+    assert "it is open" in first_fault(0.0)

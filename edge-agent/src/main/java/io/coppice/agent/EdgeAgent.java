@@ -20,6 +20,7 @@ import io.coppice.run.model.SharedFollower;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.Consent;
 import io.coppice.run.privacy.StartModel;
+import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
 import io.coppice.run.view.Absence;
@@ -570,6 +571,14 @@ public final class EdgeAgent extends Supervised.Work {
     @Override
     public void ledger(LedgerEvent event) {
       switch (event) {
+        // Avro drops the settings that this version does not know, and that changes the digest.
+        case LedgerEvent.Accepted(var accepted)
+            when !accepted.getDefinitionDigest().equals(basis.getDefinition()) ->
+            throw new RefusedException(
+                AbsenceReason.LOG,
+                "Run %s has another definition than Coppice %s reads: upgrade to the operator's version.",
+                run.id(),
+                CoppiceVersion.read());
         case LedgerEvent.Joined(var joined) when joined.getAgentId().equals(identity.agentId()) -> {
           missing = false;
           // Another agent with this id is found before the first round asks it.

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
+import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentService;
 import io.coppice.agent.DeviceLink;
+import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.EdgeAgent.Phase;
 import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
@@ -15,6 +17,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -23,6 +26,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -100,6 +104,34 @@ class AgentServiceTest {
       assertThat(meters.get("coppice.agent.round.submitted").tag("run", "first").gauge().value())
           .isEqualTo(1);
     }
+    refusesWhatItMisreads(define("newer"));
+  }
+
+  /** An older agent reads a newer definition without some of its settings. */
+  private void refusesWhatItMisreads(RunDefinition run) {
+    TrainingRun.Builder read = TrainingRun.newBuilder(run.definition());
+    read.setSeed(read.getSeed() + 1);
+    EdgeAgent older =
+        new EdgeAgent(
+            ring.kafka(),
+            RunDefinition.of(read.build(), run.since()),
+            new AgentIdentity(
+                AGENT,
+                AgentKey.inMemory(ring.keys(AGENT)),
+                Consent.ANY,
+                Optional.empty(),
+                Optional.empty()),
+            AgentData.of(ring.share(AGENT)),
+            device,
+            DeviceLink.LOCAL,
+            new AgentMetrics(meters, AGENT, run.id()));
+    CompletableFuture<Void> end = CompletableFuture.runAsync(older::run);
+    try {
+      Await.until("the agent leaves", end::isDone, () -> older.phase().toString());
+    } finally {
+      older.stop();
+    }
+    assertThat(older.refusal().orElseThrow()).contains("Run newer has another", "upgrade");
   }
 
   @Test

@@ -79,7 +79,8 @@ public final class Absence {
           case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
           case BUDGET -> "its owner's limit for privacy.epsilon does not allow this run";
           case KEYS -> "its keeper has lost its keys for this run; start a new run";
-          case LOG -> "it has found a fault in the log; 'coppice audit verify' checks the log";
+          case LOG ->
+              "its Coppice is too old for the run, or the log is wrong; 'coppice audit verify' checks the log";
         };
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.run.draft.Continuation;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
@@ -88,6 +89,13 @@ public record RunStatus(
       run.missingAgents().forEach(agent -> missing.put(agent, "has not joined"));
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
+      // They misread such a run, so the reasons that they give are wrong.
+      if (run.run().hasNoise() || Continuation.from(run.run()).isPresent()) {
+        String feature = run.run().hasNoise() ? "privacy.epsilon" : "a run that continues another";
+        for (String agent : run.troubledOldAgents()) {
+          missing.put(agent, "must upgrade: its Coppice is too old for " + feature);
+        }
+      }
       // A partner's agent and keeper often have the same reason.
       for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
         if (run.run().partnersOf(List.of(agent)).stream()

@@ -411,6 +411,13 @@ public final class RunView implements AutoCloseable {
                 Collectors.toList()));
   }
 
+  /** Agents that have refused or failed, and are so old that they do not say their version. */
+  List<String> troubledOldAgents() {
+    return Stream.concat(absent().stream().map(AgentAbsent::getAgentId), troubles.keySet().stream())
+        .filter(agent -> !versions.containsKey(agent))
+        .toList();
+  }
+
   /** Whether the operator has moved the run's evidence out of the log. */
   public boolean isArchived() {
     return isArchived && finished != null;
