@@ -23,7 +23,7 @@ from coppice.relay import Log, Relay
 from coppice.run import Run
 
 EPOCH = datetime.date(1970, 1, 1)
-VERSION = "0.1.0"
+VERSION = "0.1.0.dev0"
 FIRST_REASONS = ("DATA", "SAMPLES", "NETWORK", "PRIVACY", "CONSENT")  # all that an older relay knows
 
 
