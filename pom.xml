@@ -17,6 +17,12 @@
     </license>
   </licenses>
 
+  <developers>
+    <developer>
+      <name>The contributors of Coppice</name>
+    </developer>
+  </developers>
+
   <modules>
     <module>schemas</module>
     <module>learning</module>
@@ -465,7 +471,7 @@
               <rules>
                 <requireJavaVersion>
                   <version>[25,)</version>
-                  <message>Coppice is built with JDK 25 or newer: run ./mvnw, which finds an installed one, or point JAVA_HOME at it.</message>
+                  <message>Coppice is built with JDK 25 or newer: run ./mvnw, which finds or downloads one, or point JAVA_HOME at it.</message>
                 </requireJavaVersion>
               </rules>
             </configuration>
@@ -601,6 +607,51 @@
         <rocksdb.platform>osx</rocksdb.platform>
         <zstd.platform>darwin_aarch64</zstd.platform>
       </properties>
+    </profile>
+
+    <!-- For release/maven: with sources and Javadoc. -->
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar-no-fork</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.12.0</version>
+            <configuration>
+              <doclint>reference,syntax</doclint>
+              <quiet>true</quiet>
+              <detectOfflineLinks>false</detectOfflineLinks>
+              <additionalOptions>--add-modules jdk.incubator.vector --no-fonts</additionalOptions>
+              <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
+            </configuration>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-deploy-plugin</artifactId>
+            <version>3.1.4</version>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
 
     <!-- Runs only the slow tests: faults of real processes, thousands of mutants, whole comparisons. -->

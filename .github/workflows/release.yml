@@ -1,13 +1,23 @@
-# Builds the archive for partners on each platform, plays a whole coalition with it, and adds it to the release.
-# Day to day, .ci/run does the same on Linux x86-64 only.
+# Makes a release of a tag. All work is in the scripts of release/; its README says what they need.
 name: release
 on:
-  release:
-    types: [published]
+  push:
+    tags: ["v*"]
 permissions:
-  contents: write
+  contents: read
 jobs:
-  partner-archive:
+  check:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - run: release/check "$GITHUB_REF_NAME"
+
+  tests:
+    needs: check
+    uses: ./.github/workflows/ci.yml
+
+  archives:
+    needs: check
     strategy:
       fail-fast: false
       matrix:
@@ -16,13 +26,90 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: 25, check-latest: true}
+      - run: release/archives
+      - run: release/try-archives demo
+      - run: release/try-archives coalition
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-${{ matrix.machine }}
+          path: target/release/*.tar.gz
+
+  upgrade:
+    needs: check
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0}
+      - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
-      - run: ./mvnw --batch-mode --no-transfer-progress install -DskipTests
-      - run: docker/partner-archive && tar -xzf target/coppice-partner-*.tar.gz -C target
-      - run: ./mvnw --batch-mode --no-transfer-progress verify -Pfaults -pl system-tests -Dtest=TwelveMonthsTest
+      - run: release/try-upgrade
+
+  # What is published cannot be taken back. So these must build before any of them is pushed.
+  packages:
+    needs: check
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: 25}
+      - run: release/python
+      - run: release/maven
+      - run: release/chart
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-chart
+          path: target/release/*.tgz
+
+  images:
+    needs: [tests, archives, upgrade, packages]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions: {contents: read, packages: write}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-buildx-action@v3
+      - uses: docker/login-action@v3
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - run: release/images --push
+      - run: release/chart --push
+
+  python:
+    needs: images
+    runs-on: ubuntu-24.04
+    environment: release
+    steps:
+      - uses: actions/checkout@v5
+      - run: release/python --push
         env:
-          COPPICE_PARTNER_COMMAND: ${{ github.workspace }}/target/coppice/coppice
-      - run: gh release upload "$TAG" target/coppice-partner-*.tar.gz
+          TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
+
+  maven:
+    needs: images
+    runs-on: ubuntu-24.04
+    environment: release
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: 25}
+      - run: release/maven --push
+        env:
+          COPPICE_URL: ${{ github.server_url }}/${{ github.repository }}
+          CENTRAL_TOKEN: ${{ secrets.CENTRAL_TOKEN }}
+          GPG_KEY: ${{ secrets.GPG_KEY }}
+
+  github:
+    needs: [python, maven]
+    runs-on: ubuntu-24.04
+    permissions: {contents: write}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with: {pattern: release-*, merge-multiple: true, path: target/release}
+      - run: release/github --push
         env:
           GH_TOKEN: ${{ github.token }}
-          TAG: ${{ github.event.release.tag_name }}
