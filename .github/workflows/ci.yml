@@ -32,6 +32,7 @@ jobs:
           path: /root/.m2/repository
           key: maven-${{ hashFiles('pom.xml', '*/pom.xml') }}
           restore-keys: maven-
+      - uses: azure/setup-helm@v4
       - run: release/check
       - run: .ci/run
       - if: failure()
