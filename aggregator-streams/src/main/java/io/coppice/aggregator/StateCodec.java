@@ -1,10 +1,14 @@
 package io.coppice.aggregator;
 
+import io.coppice.schemas.ReleasedSchemas;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import org.apache.avro.Schema;
+import org.apache.avro.SchemaNormalization;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.avro.message.BinaryMessageEncoder;
 import org.apache.avro.message.MissingSchemaException;
+import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.utils.Utils;
 
@@ -15,6 +19,19 @@ import org.apache.kafka.common.utils.Utils;
 public final class StateCodec {
 
   private StateCodec() {}
+
+  /** A decoder that also reads the log's records as earlier versions have stored them. */
+  public static <T> BinaryMessageDecoder<T> decoder(Class<T> type) {
+    SpecificData model = SpecificData.getForClass(type);
+    return new BinaryMessageDecoder<>(model, model.getSchema(type), StateCodec::released);
+  }
+
+  private static Schema released(long fingerprint) {
+    return ReleasedSchemas.byId().values().stream()
+        .filter(schema -> SchemaNormalization.parsingFingerprint64(schema) == fingerprint)
+        .findAny()
+        .orElse(null);
+  }
 
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
     try {

@@ -39,7 +39,7 @@ final class RunStore {
     private Table(String prefix, Class<V> type) {
       this.prefix = prefix;
       this.encoder = encoder(type);
-      BinaryMessageDecoder<V> decoder = decoder(type);
+      BinaryMessageDecoder<V> decoder = StateCodec.decoder(type);
       try (var entries = store.prefixScan(prefix, new StringSerializer())) {
         entries.forEachRemaining(
             entry ->
@@ -85,14 +85,9 @@ final class RunStore {
     return new BinaryMessageEncoder<>(model, model.getSchema(type));
   }
 
-  private static <V> BinaryMessageDecoder<V> decoder(Class<V> type) {
-    SpecificData model = SpecificData.getForClass(type);
-    return new BinaryMessageDecoder<>(model, model.getSchema(type));
-  }
-
   /** A single value; empty if there is none under this key. */
   <V extends SpecificRecord> Optional<V> get(String key, Class<V> type) {
-    return Optional.ofNullable(StateCodec.decode(decoder(type), store.get(key)));
+    return Optional.ofNullable(StateCodec.decode(StateCodec.decoder(type), store.get(key)));
   }
 
   <V extends SpecificRecord> void put(String key, Class<V> type, V value) {
