@@ -17,6 +17,7 @@ import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -72,7 +73,9 @@ final class HostCommand extends Subcommand {
             Shell.coppice());
       }
       out.println("Ctrl-C ends it. A new start continues where this one stops.");
-      stop.await();
+      while (!stop.await(Duration.ofSeconds(1))) {
+        services.checkAggregator();
+      }
     }
   }
 

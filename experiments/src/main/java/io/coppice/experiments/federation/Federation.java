@@ -301,13 +301,18 @@ public final class Federation implements AutoCloseable {
     }
   }
 
-  /** Fails if waiting longer would not help. */
-  private void checkHealth(RunView view, List<AgentRunner> agents) {
-    Failures.throwIf(cluster.flatMap(EmbeddedCluster::diskFault), UserError::failed);
+  /** Fails if the aggregator has stopped. No run continues without it. */
+  public void checkAggregator() {
     if (!aggregator.health().alive()) {
       throw UserError.failed(
           "The aggregator has stopped; " + directory.resolve(LocalData.LOG_FILE) + " says why.");
     }
+  }
+
+  /** Fails if waiting longer would not help. */
+  private void checkHealth(RunView view, List<AgentRunner> agents) {
+    Failures.throwIf(cluster.flatMap(EmbeddedCluster::diskFault), UserError::failed);
+    checkAggregator();
     Optional<String> fault =
         agents.stream()
             .filter(agent -> agent.isRefused() || agent.failures() >= ATTEMPTS)
