@@ -3,13 +3,17 @@ package io.coppice.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.ResourceBundle;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -42,7 +46,6 @@ class HelpTest {
   @ParameterizedTest
   @CsvSource({
     "relay, --port, COPPICE_RELAY_PORT, 9000, 9000",
-    "relay, --port, COPPICE_RELAY_PORT, tcp://10.0.0.1:80, 8443", // from Kubernetes
     "agent, --key-file, COPPICE_AGENT_KEY_FILE, key.pem, key.pem",
     "pruning-service, --test-data, COPPICE_PRUNING_TEST_DATA, tests, tests",
     "aggregator, --state-dir, COPPICE_STATE_DIR, there, there",
@@ -58,6 +61,47 @@ class HelpTest {
     } finally {
       System.clearProperty(variable);
     }
+  }
+
+  /** Any service may exist, also one that is named like an option or like its beginning. */
+  @ParameterizedTest
+  @ValueSource(strings = {"TCP", "UDP", "SCTP"})
+  void serviceLinksOfKubernetesChangeNoOption(String protocol) {
+    List<OptionSpec> options =
+        commands().stream().flatMap(command -> command.options().stream()).toList();
+    List<String> before = defaults(options);
+    String address = protocol.toLowerCase(Locale.ROOT) + "://10.0.0.1:80";
+    Map<String, String> links = new HashMap<>();
+    for (OptionSpec option : options) {
+      String program = option.command().name().replace("-service", "");
+      for (String start : List.of("coppice", "coppice-" + program)) {
+        String service = "";
+        for (String word : (start + option.longestName().substring(1)).split("-")) {
+          service += word.toUpperCase(Locale.ROOT) + "_";
+          String port = service + "PORT_80_" + protocol;
+          links.put(service + "SERVICE_HOST", "10.0.0.1");
+          links.put(service + "SERVICE_PORT", "80");
+          links.put(service + "SERVICE_PORT_HTTP", "80");
+          links.put(service + "PORT", address);
+          links.put(port, address);
+          links.put(port + "_PORT", "80");
+          links.put(port + "_ADDR", "10.0.0.1");
+        }
+      }
+    }
+    assertThat(links).containsKeys("COPPICE_PORT", "COPPICE_RELAY_PORT", "COPPICE_HTTP_PORT");
+    System.getProperties().putAll(links);
+    try {
+      assertThat(defaults(options)).isEqualTo(before);
+    } finally {
+      links.keySet().forEach(System::clearProperty);
+    }
+  }
+
+  private static List<String> defaults(List<OptionSpec> options) {
+    return options.stream()
+        .map(option -> option.longestName() + "=" + option.defaultValueString(true))
+        .toList();
   }
 
   private static String key(ArgSpec argument) {

@@ -45,6 +45,7 @@ public final class PageServer implements AutoCloseable {
             .properties(settings(host, port))
             .singletons(live, access)
             .deduceEnvironment(false)
+            .environmentPropertySource(false)
             .banner(false)
             .start();
     try {

@@ -165,7 +165,11 @@ public final class RelayServer implements Service {
             16 << 10, // it names partitions
             "micronaut.netty.event-loops.default.shutdown-quiet-period",
             "0s");
-    return ApplicationContext.builder().properties(settings).deduceEnvironment(false).banner(false);
+    return ApplicationContext.builder()
+        .properties(settings)
+        .deduceEnvironment(false)
+        .environmentPropertySource(false)
+        .banner(false);
   }
 
   HttpResponse<byte[]> handle(Request request) {

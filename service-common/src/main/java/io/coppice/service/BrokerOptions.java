@@ -81,15 +81,20 @@ public class BrokerOptions {
     return value == null ? "" : " " + name + " " + Shell.quoted(value);
   }
 
-  /**
-   * An option's value, or else that of a system property or environment variable. Kubernetes sets
-   * variables for its services, such as COPPICE_RELAY_PORT=tcp://10.0.0.1:80; they are ignored.
-   */
+  /** An option's value, or else that of a system property or environment variable. */
   static Optional<String> value(Object option, String variable) {
     return Optional.ofNullable(option)
         .map(Object::toString)
         .or(() -> Optional.ofNullable(System.getProperty(variable)))
         .or(() -> Optional.ofNullable(System.getenv(variable)))
-        .filter(value -> !value.isBlank() && !value.startsWith("tcp://"));
+        .filter(value -> !value.isBlank() && !isServiceLink(variable, value));
+  }
+
+  /**
+   * Kubernetes sets variables for each service, such as COPPICE_RELAY_PORT=tcp://10.0.0.1:80 for
+   * coppice-relay. Its other names, such as COPPICE_RELAY_SERVICE_HOST, are those of no option.
+   */
+  private static boolean isServiceLink(String variable, String value) {
+    return variable.endsWith("_PORT") && value.matches("(tcp|udp|sctp)://.*");
   }
 }
