@@ -5,6 +5,8 @@ import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
+import java.io.IOException;
+import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -23,6 +25,9 @@ final class InviteCommand extends Subcommand {
   @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
   private Path directory;
 
+  @Option(names = "--print")
+  private boolean print;
+
   @Option(names = "--again")
   private boolean again;
 
@@ -31,6 +36,9 @@ final class InviteCommand extends Subcommand {
 
   @Override
   void execute() throws Exception {
+    if (print && names.size() > 1) {
+      throw UserError.badInput("--print takes one partner, because each needs its own file.");
+    }
     Coalition coalition = Coalition.in(directory);
     if (withdraw) {
       for (String name : names) {
@@ -46,8 +54,20 @@ final class InviteCommand extends Subcommand {
         throw UserError.badInput(
             "Partner " + name + " has joined already; if it has lost its key, add --again.");
       }
-      UserError.checkWritable("The invitation", file(name));
     }
+    if (print) {
+      out.print(coalition.invite(names.getFirst()).text());
+      out.flush();
+    } else {
+      write(coalition);
+    }
+    if (again) {
+      tellStranded(coalition);
+    }
+  }
+
+  private void write(Coalition coalition) throws IOException {
+    names.forEach(name -> UserError.checkWritable("The invitation", file(name)));
     for (String name : names) {
       Invitation invitation = coalition.invite(name);
       invitation.write(file(name));
@@ -57,19 +77,17 @@ final class InviteCommand extends Subcommand {
         "%nGive each partner its file, and nobody else. The partner then runs:%n"
             + "  coppice join %s --data PATIENTS.csv%n",
         file(names.getFirst()));
-    if (again) {
-      tellStranded(coalition);
-    }
   }
 
   private void tellStranded(Coalition coalition) throws InterruptedException {
+    PrintWriter notes = print ? err : out;
     try {
       ClusterOptions cluster =
           CommandLine.populateCommand(
               new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
-      CoalitionDefaults.stranded(coalition, cluster.open()).forEach(out::println);
+      CoalitionDefaults.stranded(coalition, cluster.open()).forEach(notes::println);
     } catch (UserError e) {
-      out.println(
+      notes.println(
           "The log does not answer; 'coppice run start' will name runs that cannot continue.");
     }
   }
