@@ -41,7 +41,7 @@ public final class Coppice implements Callable<Integer> {
 
   /** Commands that log to standard output. The others print, and may log to a file. */
   private static final Set<String> PROGRAMS =
-      Set.of("aggregator", "pruning-service", "agent", "keeper", "relay");
+      Set.of("aggregator", "pruning-service", "agent", "keeper", "relay", "broker");
 
   @Spec private CommandSpec spec;
 
@@ -141,6 +141,7 @@ public final class Coppice implements Callable<Integer> {
         KeysCommand.class,
         AclsCommand.class,
         ServeCommand.class,
+        BrokerCommand.class,
         RegistryCommand.class,
         AggregatorProgram.class,
         PruningProgram.class,

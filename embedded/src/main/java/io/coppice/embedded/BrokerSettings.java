@@ -4,7 +4,9 @@ import io.coppice.schemas.Resources;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.io.StringReader;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Properties;
 
 /**
@@ -30,6 +32,18 @@ final class BrokerSettings {
     settings.put("message.max.bytes", Topic.MAX_RECORD_BYTES);
     settings.put("replica.fetch.max.bytes", Topic.MAX_RECORD_BYTES);
     return settings;
+  }
+
+  /**
+   * Adds a listener for other machines. The broker still talks to itself on 127.0.0.1, so it need
+   * not reach its own public name.
+   */
+  static void open(Properties settings, InetSocketAddress name) {
+    Map.of(
+            "listeners", "://:" + name.getPort(),
+            "advertised.listeners", "://" + name.getHostString() + ":" + name.getPort(),
+            "listener.security.protocol.map", ":PLAINTEXT")
+        .forEach((key, value) -> settings.put(key, settings.get(key) + ",NETWORK" + value));
   }
 
   /** The same node as controller only. It fences the broker at once. */

@@ -1,12 +1,14 @@
 package io.coppice.embedded;
 
 import io.coppice.schemas.Failures;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
@@ -33,7 +35,7 @@ public final class EmbeddedBroker implements AutoCloseable {
   private static final Duration SHUTDOWN_LIMIT = Duration.ofSeconds(30);
 
   private final BrokerDirectory directory;
-  private final Map<String, String> more;
+  private final Consumer<Properties> more;
   private final IntConsumer exitListener = this::fatalFault;
   private final AtomicBoolean faulted = new AtomicBoolean();
   private final AtomicBoolean closed = new AtomicBoolean();
@@ -41,7 +43,7 @@ public final class EmbeddedBroker implements AutoCloseable {
   private KafkaRaftServer server;
   private LoopbackPorts.Pair ports;
 
-  private EmbeddedBroker(BrokerDirectory directory, Map<String, String> more) {
+  private EmbeddedBroker(BrokerDirectory directory, Consumer<Properties> more) {
     this.directory = directory;
     this.more = more;
   }
@@ -60,11 +62,27 @@ public final class EmbeddedBroker implements AutoCloseable {
   }
 
   /**
+   * Starts a broker that also serves other machines, on all addresses of this one.
+   *
+   * @param name how they reach it
+   * @throws EmbeddedClusterException as {@link #start(Path, int)}
+   */
+  public static EmbeddedBroker start(Path directory, InetSocketAddress name) {
+    checkPort(name.getPort());
+    return start(directory, 0, settings -> BrokerSettings.open(settings, name));
+  }
+
+  /**
    * Starts a broker like those of some clusters.
    *
    * @param more further settings
    */
   static EmbeddedBroker start(Path directory, int port, Map<String, String> more) {
+    return start(directory, port, settings -> settings.putAll(more));
+  }
+
+  private static EmbeddedBroker start(
+      Path directory, int port, Consumer<Properties> more) {
     checkPort(port); // before creating any file
     EmbeddedBroker broker = new EmbeddedBroker(BrokerDirectory.open(directory), more);
     KafkaExits.divertTo(broker.exitListener);
@@ -103,7 +121,7 @@ public final class EmbeddedBroker implements AutoCloseable {
           OldRegistration.fence(directory.path(), ports);
         }
         Properties settings = BrokerSettings.of(directory.path(), ports);
-        settings.putAll(more);
+        more.accept(settings);
         server = new KafkaRaftServer(new KafkaConfig(settings), Time.SYSTEM);
         server.startup();
         if (faulted.get()) {
@@ -145,6 +163,11 @@ public final class EmbeddedBroker implements AutoCloseable {
             + " gone?",
         directory.path(),
         status);
+  }
+
+  /** Whether it has failed for good. The log says why. */
+  public boolean hasFailed() {
+    return faulted.get();
   }
 
   /** Why the log cannot grow, in one sentence; empty if it can. */

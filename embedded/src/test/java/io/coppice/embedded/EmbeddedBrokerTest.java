@@ -6,14 +6,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.JavaProcess;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
@@ -44,6 +47,19 @@ class EmbeddedBrokerTest {
           .doesNotEndWith(":" + old.getLocalPort());
       TestLog.write(broker.bootstrap(), "texts", List.of("ash"));
       assertThat(TestLog.read(broker.bootstrap(), "texts")).containsExactly("oak", "hazel", "ash");
+    }
+  }
+
+  @Test
+  void tellsOtherMachinesItsName() throws Exception {
+    int port = LoopbackPorts.choose(0).broker();
+    try (EmbeddedBroker broker =
+            EmbeddedBroker.start(temp, InetSocketAddress.createUnresolved("localhost", port));
+        Admin admin = Admin.create(Map.of("bootstrap.servers", "127.0.0.1:" + port))) {
+      assertThat(admin.describeCluster().nodes().get())
+          .extracting(node -> node.host() + ":" + node.port())
+          .containsExactly("localhost:" + port);
+      assertThat(broker.hasFailed()).isFalse();
     }
   }
 
