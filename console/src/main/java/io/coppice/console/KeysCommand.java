@@ -18,9 +18,9 @@ import java.security.PublicKey;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -114,21 +114,33 @@ final class KeysCommand {
   @Command(name = "trial", mixinStandardHelpOptions = true)
   void trial(
       @Option(names = "--out", paramLabel = "DIR", required = true) Path directory,
-      @Option(names = "--slots", paramLabel = "DIR", required = true) Path slots,
+      @Option(names = "--slots", paramLabel = "DIR") Path slots,
+      @Option(names = "--keys", paramLabel = "DIR") Path flat,
       @Option(names = "--agents", paramLabel = "N", defaultValue = "20") int agents)
       throws IOException {
-    Map<String, Path> files = new TreeMap<>();
-    for (int slot = 0; slot < agents; slot++) {
-      String name = String.format("%02d", slot);
-      files.put("agent-" + name, slots.resolve(name));
+    if ((slots == null) == (flat == null)) {
+      throw UserError.badInput("Give either --slots or --keys: the place of the agents' keys.");
+    }
+    Map<String, Path> files = new LinkedHashMap<>();
+    for (int agent = 0; agent < agents; agent++) {
+      if (slots == null) {
+        files.put("agent-" + agent, flat.resolve("agent-" + agent + ".pem"));
+      } else {
+        String slot = String.format("%02d", agent);
+        files.put("agent-" + slot, slots.resolve(slot).resolve("key.pem"));
+      }
     }
     List<String> ids = List.copyOf(files.keySet());
-    LocalPartners.NAMES.forEach(name -> files.put(name, directory.resolve(name)));
+    for (String name : LocalPartners.NAMES) {
+      files.put(
+          name, slots == null ? flat.resolve(name + ".pem") : directory.resolve(name + "/key.pem"));
+    }
     Map<String, KeyPair> keys = new HashMap<>();
     for (var file : files.entrySet()) {
-      Path key = Files.createDirectories(file.getValue()).resolve("key.pem");
-      keys.put(file.getKey(), UserError.reading(() -> KeyFile.readOrCreate(key)));
+      Files.createDirectories(file.getValue().toAbsolutePath().getParent());
+      keys.put(file.getKey(), UserError.reading(() -> KeyFile.readOrCreate(file.getValue())));
     }
+    Files.createDirectories(directory);
     Files.write(
         directory.resolve("partners.txt"), LocalPartners.partners(LocalPartners.NAMES, keys::get));
     Files.write(
