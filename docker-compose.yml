@@ -1,9 +1,8 @@
 # A whole Coppice on one machine: broker, schema registry, aggregator, pruning service, six agents of three partners with their
 # keepers, and a private run on the shipped data.
 #
-#   ./mvnw package -DskipTests
 #   docker compose up -d
-#   ./coppice run watch       # or http://localhost:8085 in a browser
+#   docker compose run --rm coppice run watch        # or http://localhost:8085 in a browser
 #
 # docker/three-brokers.yml and docker/secure.yml extend this file; see docs/operations.md.
 
@@ -35,9 +34,11 @@ x-answers: &answers 'exec 3<>"/dev/tcp/127.0.0.1/$$0" && printf "GET $$1 HTTP/1.
 # A program of Coppice.
 x-program: &program
   <<: *service
-  image: coppice
+  image: ${COPPICE_REPOSITORY:-ghcr.io/coppice/coppice}:0.1.0-SNAPSHOT
+  pull_policy: never # the service 'keys' pulls or builds it for all
   depends_on:
     kafka: {condition: service_healthy}
+    keys: {condition: service_completed_successfully}
   cpus: 1
 
 x-settings: &settings
@@ -50,9 +51,6 @@ x-settings: &settings
 x-keeper: &keeper
   <<: *program
   command: [keeper]
-  depends_on: &keys
-    kafka: {condition: service_healthy}
-    keys: {condition: service_completed_successfully}
   volumes: ["partners:/var/lib/coppice/partners"]
   mem_limit: 256m
   healthcheck:
@@ -125,8 +123,6 @@ services:
 
   registry:
     <<: *program
-    # Shared by all programs.
-    build: {context: ., dockerfile: docker/Dockerfile}
     command: [registry, --host, 0.0.0.0]
     environment: *settings
     ports: ["127.0.0.1:${COPPICE_REGISTRY_PORT:-8081}:8081"]
@@ -163,6 +159,12 @@ services:
   # Creates the keys of all partners and agents, and ends. In a real run, each partner makes its own: docs/privacy.md.
   keys:
     <<: *program
+    # A snapshot says 'build', so its image is never stale. A release says 'missing': pull it, and build only if that fails.
+    pull_policy: build
+    build:
+      context: .
+      dockerfile: docker/Dockerfile
+      args: {WARM_UP: "${COPPICE_WARM_UP:-false}"}
     depends_on: []
     command: [keys, trial, --out, partners, --slots, slots, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
     volumes: ["partners:/var/lib/coppice/partners", "slots:/var/lib/coppice/slots"]
@@ -194,7 +196,6 @@ services:
 
   agent:
     <<: *program
-    depends_on: *keys
     command: [agent]
     environment:
       <<: *settings
@@ -218,7 +219,6 @@ services:
   run:
     <<: *program
     command: [run, start, --file, /etc/coppice/run.yaml, --if-absent]
-    depends_on: *keys
     environment: *settings
     volumes: ["./docker/run.yaml:/etc/coppice/run.yaml:ro", "partners:/etc/coppice/partners:ro"]
     mem_limit: 384m
@@ -230,9 +230,9 @@ services:
     environment:
       <<: *settings
       COPPICE_RELAY_NAME: ${COPPICE_HOST:-localhost}:${COPPICE_RELAY_PORT:-8443}
-    # 'coppice invite' writes into the same directory, so the relay needs the same user.
-    user: ${COPPICE_USER:-1000}
-    volumes: ["./coalition:/var/lib/coppice/coalition"]
+    # With COPPICE_USER, it runs as that user, and shares the directory ./coalition with commands on this machine. Otherwise it has a volume.
+    user: &operator ${COPPICE_USER:-10001}
+    volumes: &coalition ["${COPPICE_USER:+./}coalition:/var/lib/coppice/coalition"]
     ports: ["${COPPICE_RELAY_PORT:-8443}:8443"]
     mem_limit: 384m
     healthcheck:
@@ -249,6 +249,16 @@ services:
     healthcheck:
       <<: *health
       test: [CMD, bash, -c, *answers, "8085", /]
+
+  # Runs any command, and is not started by 'up': docker compose run --rm coppice run list
+  coppice:
+    <<: *program
+    profiles: [commands]
+    depends_on: []
+    environment: *settings
+    user: *operator
+    volumes: *coalition
+    mem_limit: 1g
 
   # Profile `observe`: docker compose --profile observe up. Prometheus on http://localhost:9090, Grafana on http://localhost:3000.
   prometheus:
@@ -308,5 +318,6 @@ volumes:
   kafka:
   slots:
   partners:
+  coalition:
   prometheus:
   grafana:

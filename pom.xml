@@ -49,6 +49,9 @@
     <!-- With -Dtest and -am, Maven visits modules that lack the test. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
 
+    <!-- docker/Dockerfile builds without them. -->
+    <compiler.checks>-Xplugin:ErrorProne -XepDisableAllWarnings -XepExcludedPaths:.*/target/.*</compiler.checks>
+
     <avro.version>1.12.2</avro.version>
     <assertj.version>3.27.7</assertj.version>
     <fastcsv.version>4.1.0</fastcsv.version>
@@ -491,7 +494,7 @@
             <arg>jdk.incubator.vector</arg>
             <arg>-XDcompilePolicy=simple</arg>
             <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -XepExcludedPaths:.*/target/.*</arg>
+            <arg>${compiler.checks}</arg>
           </compilerArgs>
           <annotationProcessorPathsUseDepMgmt>true</annotationProcessorPathsUseDepMgmt>
           <annotationProcessorPaths>

@@ -1,18 +1,40 @@
-# Two images, made of what ./mvnw package has left in console/target. Nothing is compiled or downloaded here.
+# Two images, from the sources. They need nothing but Docker, and build for x86-64 and ARM64.
 #
-#   docker compose build                                                  # coppice: all programs
+#   docker build -f docker/Dockerfile -t coppice .                        # all programs
 #   docker build -f docker/Dockerfile --target agent -t coppice-agent .   # agents and keepers only
+#
+# With --build-arg WARM_UP=true, programs start in half the time. That adds minutes to the build, and 230 MB to the image.
+
+# The compiler never runs under emulation. Only the native libraries differ between processors.
+FROM --platform=$BUILDPLATFORM eclipse-temurin:25-jdk AS build
+WORKDIR /src
+ARG TARGETARCH
+# Libraries stay in a cache. The mount is writable, but only what is moved out of it is kept.
+RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing=locked \
+    case $TARGETARCH in \
+      amd64) profiles='linux-x86_64,!linux-arm64' ;; \
+      arm64) profiles='linux-arm64,!linux-x86_64' ;; \
+      *) echo "Coppice does not run on $TARGETARCH: take amd64 or arm64." >&2; exit 1 ;; \
+    esac && \
+    sh mvnw --batch-mode --no-transfer-progress package -pl console -am -P "$profiles" -DskipTests -Dcompiler.checks=-nowarn && \
+    mkdir /built && mv console/target/lib console/target/coppice-console-*.jar keeper/target/class-path /built
 
 FROM eclipse-temurin:25-jdk AS parts
 COPY docker/image/ /opt/coppice/
-RUN --mount=type=bind,source=console/target,target=/target \
-    --mount=type=bind,source=keeper/target,target=/keeper \
-    /opt/coppice/unpack /target /keeper/class-path /opt/coppice && /opt/coppice/system
-RUN --mount=type=bind,source=data,target=/data /opt/coppice/warm-up
+RUN --mount=from=build,source=/built,target=/built \
+    /opt/coppice/unpack /built /built/class-path /opt/coppice && /opt/coppice/system
+ARG WARM_UP=false
+ARG BUILDARCH TARGETARCH
+RUN --mount=type=bind,source=data,target=/data mkdir /opt/coppice/aot && \
+    case $WARM_UP in \
+      true) if [ "$BUILDARCH" = "$TARGETARCH" ]; then /opt/coppice/warm-up; else echo "No warm-up under emulation."; fi ;; \
+      false) ;; \
+      *) echo "WARM_UP is '$WARM_UP'; it must be true or false." >&2; exit 1 ;; \
+    esac
 
 FROM scratch AS agent
 COPY --from=parts /system /
-ENV LANG=C.UTF-8
+ENV LANG=C.UTF-8 PATH=/opt/coppice:/bin
 USER 10001:10001
 WORKDIR /var/lib/coppice
 ENTRYPOINT ["/opt/coppice/start"]
@@ -20,9 +42,11 @@ ENTRYPOINT ["/opt/coppice/start"]
 COPY --from=parts /opt/coppice/jre /opt/coppice/jre
 COPY --from=parts /opt/coppice/lib /opt/coppice/lib
 COPY --from=parts /opt/coppice/app /opt/coppice/app
-COPY docker/image/start /opt/coppice/
+COPY --chmod=755 docker/image/start /opt/coppice/
 
 FROM agent
+COPY --from=parts /tools /
 COPY --from=parts /opt/coppice/native /opt/coppice/native
 COPY --from=parts /opt/coppice/more /opt/coppice/more
 COPY --from=parts /opt/coppice/aot /opt/coppice/aot
+COPY --chown=10001:10001 data/mnist /opt/coppice/data/mnist

@@ -31,7 +31,7 @@ services:
 
   # Creates users and rights, and ends.
   access:
-    image: coppice
+    extends: {file: docker-compose.yml, service: run}
     command: [acls, apply, --file, /etc/coppice/acls.txt, --users, /etc/coppice/users.txt, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
     environment:
       COPPICE_BOOTSTRAP: kafka:19093
@@ -40,20 +40,9 @@ services:
       - ./docker/acls.txt:/etc/coppice/acls.txt:ro
       - ./docker/secrets/admin/users.txt:/etc/coppice/users.txt:ro
       - ./docker/secrets/admin/client.properties:/etc/coppice/client.properties:ro
-    restart: on-failure:5
-    init: true
-    read_only: true
-    tmpfs: ["/tmp:exec,size=64m,mode=1777"]
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
-    networks: [coppice]
-    mem_limit: 384m
-    cpus: 1
     depends_on:
       kafka: {condition: service_healthy}
-    logging:
-      driver: json-file
-      options: {max-size: 10m, max-file: "3"}
+      keys: {condition: service_completed_successfully}
 
   registry:
     environment:
@@ -106,3 +95,8 @@ services:
     environment:
       COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties
     volumes: ["./docker/secrets/auditor/client.properties:/etc/coppice/client.properties:ro"]
+
+  coppice:
+    environment:
+      COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties
+    volumes: ["./docker/secrets/operator/client.properties:/etc/coppice/client.properties:ro"]

@@ -120,6 +120,9 @@ services:
     <<: *clients
     environment: *settings
 
+  coppice:
+    environment: *settings
+
 volumes:
   kafka-2:
   kafka-3:
