@@ -1,0 +1,141 @@
+{{/*
+Most of these templates take a "part": a dict with root (the chart's context), name (such as aggregator) and values.
+*/}}
+
+{{/* The start of all names. Long ones end in a hash, so that they stay different. */}}
+{{- define "coppice.name" -}}
+{{- $name := ternary .Release.Name (print .Release.Name "-coppice") (contains "coppice" .Release.Name) -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]*$" $name) -}}
+{{- fail (printf "The release is named %s; it must start with a letter, and have only a-z, 0-9 and '-'." .Release.Name) -}}
+{{- end -}}
+{{- if gt (len $name) 40 }}{{ trunc 33 $name }}-{{ sha256sum $name | trunc 6 }}{{ else }}{{ $name }}{{ end -}}
+{{- end }}
+
+{{- define "coppice.bootstrap" -}}
+{{ .Values.kafka.bootstrap | default (print (include "coppice.name" .) "-broker:9092") }}
+{{- end }}
+
+{{- define "coppice.registry" -}}
+{{ .Values.kafka.registry | default (print "http://" (include "coppice.name" .) "-registry:8081") }}
+{{- end }}
+
+{{- define "coppice.selector" -}}
+app.kubernetes.io/name: coppice
+app.kubernetes.io/instance: {{ .root.Release.Name }}
+app.kubernetes.io/component: {{ .name }}
+{{- end }}
+
+{{- define "coppice.metadata" -}}
+name: {{ include "coppice.name" .root }}-{{ .name }}{{ .suffix }}
+namespace: {{ .root.Release.Namespace }}
+labels:
+  {{- include "coppice.selector" . | nindent 2 }}
+  app.kubernetes.io/version: {{ .root.Chart.AppVersion | quote }}
+  app.kubernetes.io/managed-by: {{ .root.Release.Service }}
+{{- end }}
+
+{{/* A pod up to its containers. It may have a list of volumes. */}}
+{{- define "coppice.pod" -}}
+{{- $all := .root.Values -}}
+metadata:
+  labels: {{- include "coppice.selector" . | nindent 4 }}
+  {{- with $all.podAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  enableServiceLinks: false
+  automountServiceAccountToken: false
+  terminationGracePeriodSeconds: 40
+  securityContext: {{ merge (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) ($all.podSecurityContext | default dict) | toJson }}
+  {{- with $all.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ quote . }}
+    {{- end }}
+  {{- end }}
+  {{- with $all.nodeSelector }}
+  nodeSelector: {{ toJson . }}
+  {{- end }}
+  {{- with $all.tolerations }}
+  tolerations: {{ toJson . }}
+  {{- end }}
+  volumes:
+    - {name: tmp, emptyDir: {}}
+    {{- include "coppice.client" . | nindent 4 }}
+{{- end }}
+
+{{/* The volume with a part's client properties, if it has any. */}}
+{{- define "coppice.client" -}}
+{{- with .values.clientProperties | default .root.Values.kafka.clientProperties -}}
+- {name: client-{{ $.name }}, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+{{- end }}
+{{- end }}
+
+{{/* A container without its command. It ends with its list of mounts. */}}
+{{- define "coppice.container" -}}
+{{- $all := .root.Values -}}
+{{- $client := .values.clientProperties | default $all.kafka.clientProperties -}}
+{{- $env := dict "COPPICE_BOOTSTRAP" (include "coppice.bootstrap" .root) "COPPICE_REGISTRY" (include "coppice.registry" .root) "COPPICE_TOPIC_PREFIX" $all.kafka.topicPrefix -}}
+{{- if $client }}{{ $_ := set $env "COPPICE_COMMAND_CONFIG" "/etc/coppice/client/client.properties" }}{{ end -}}
+image: {{ print $all.image.repository ":" ($all.image.tag | default .root.Chart.AppVersion) | quote }}
+imagePullPolicy: {{ $all.image.pullPolicy }}
+securityContext:
+  readOnlyRootFilesystem: true
+  allowPrivilegeEscalation: false
+  capabilities: {drop: [ALL]}
+resources: {{ toJson .values.resources }}
+env:
+  {{- range $name, $value := mergeOverwrite $env ($all.env | default dict) }}
+  - {name: {{ quote $name }}, value: {{ toJson $value | trimAll "\"" | printf "\"%s\"" }}}
+  {{- end }}
+  {{- if eq .name "agent" }}
+  - name: INDEX
+    valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+  {{- end }}
+volumeMounts:
+  - {name: tmp, mountPath: /tmp}
+  {{- if $client }}
+  - {name: client-{{ .name }}, mountPath: /etc/coppice/client, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{/* Probes from two checks, alive and ready. A busy machine needs seconds for an answer, and minutes for a start. */}}
+{{- define "coppice.probes" -}}
+startupProbe: { {{- .alive }}, timeoutSeconds: 10, periodSeconds: 2, failureThreshold: 150}
+livenessProbe: { {{- .alive }}, timeoutSeconds: 10, periodSeconds: 20}
+readinessProbe: { {{- .ready | default .alive }}, timeoutSeconds: 10, periodSeconds: 5}
+{{- end }}
+
+{{/* For programs with /health and /prometheus. It ends with its list of ports. */}}
+{{- define "coppice.health" -}}
+{{ include "coppice.probes" (dict "alive" "httpGet: {path: /health/liveness, port: metrics}" "ready" "httpGet: {path: /health/readiness, port: metrics}") }}
+ports:
+  - {name: metrics, containerPort: 8084}
+{{- end }}
+
+{{/* A service with one port, for a part that has port. */}}
+{{- define "coppice.service" -}}
+apiVersion: v1
+kind: Service
+metadata: {{- include "coppice.metadata" . | nindent 2 }}
+spec:
+  selector: {{- include "coppice.selector" . | nindent 4 }}
+  ports: [{name: {{ .name }}, port: {{ .port }}}]
+{{- end }}
+
+{{/* The spec of a claim, for a part whose values have storage. */}}
+{{- define "coppice.claim" -}}
+accessModes: [ReadWriteOnce]
+resources: {requests: {storage: {{ .values.storage }}}}
+{{- with .root.Values.storageClass }}
+storageClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* Makes partners.txt and trusted-keys.txt from the keys of a trial. Only this container sees all keys. */}}
+{{- define "coppice.lists" -}}
+- name: lists
+  args: [keys, trial, --keys, /etc/coppice/keys, --out, /tmp/partners, --agents, {{ .agents | quote }}]
+  {{- include "coppice.container" . | nindent 2 }}
+    - {name: keys, mountPath: /etc/coppice/keys, readOnly: true}
+{{- end }}

@@ -1,0 +1,45 @@
+{{- if .Values.trial.agents }}
+{{- $name := include "coppice.name" . }}
+{{- $part := dict "root" . "name" "run" "values" .Values.console "agents" 20 }}
+
+{{- /* A run never changes. So it keeps its number of expected agents when the trial grows. */}}
+{{- $before := dig "data" "run.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-run")) | fromYaml }}
+{{- $id := toString .Values.trial.run.run }}
+{{- $exists := eq $id (toString $before.run) }}
+{{- $expected := ternary (dig "agents" "expected" 0 $before) .Values.trial.agents $exists }}
+{{- $privacy := ternary (dict "partners" "/tmp/partners/partners.txt") false .Values.trial.private }}
+{{- $run := dict "agents" (dict "expected" $expected "trusted-keys" "/tmp/partners/trusted-keys.txt") "privacy" $privacy }}
+{{- $run = mergeOverwrite $run (deepCopy .Values.trial.run) }}
+{{- if and $exists (ne (toYaml $run) (toYaml $before)) }}
+{{- fail (printf "The settings of run %s have changed, but a run never changes: set trial.run.run to a new name." $id) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "coppice.metadata" $part | nindent 2 }}
+data:
+  run.yaml: | {{- toYaml $run | nindent 4 }}
+---
+# Starts the run, or says that it exists. A job cannot be changed, so each revision has its own.
+apiVersion: batch/v1
+kind: Job
+metadata: {{- include "coppice.metadata" (merge (dict "suffix" (print "-" .Release.Revision)) $part) | nindent 2 }}
+spec:
+  template:
+    {{- include "coppice.pod" $part | nindent 4 }}
+        - {name: keys, secret: {secretName: {{ $name }}-trial-keys, defaultMode: 0440}}
+        - {name: run, configMap: {name: {{ $name }}-run}}
+      restartPolicy: Never
+      initContainers:
+        {{- include "coppice.lists" $part | nindent 8 }}
+        {{- if not .Values.kafka.registry }}
+        # The registry answers once Kafka does.
+        - name: wait
+          command: [bash, -c, "trap exit TERM; until (: <>/dev/tcp/{{ $name }}-registry/8081) 2>/dev/null; do sleep 1; done"]
+          {{- include "coppice.container" $part | nindent 10 }}
+        {{- end }}
+      containers:
+        - name: run
+          args: [run, start, --file, /etc/coppice/run/run.yaml, --if-absent]
+          {{- include "coppice.container" $part | nindent 10 }}
+            - {name: run, mountPath: /etc/coppice/run, readOnly: true}
+{{- end }}
