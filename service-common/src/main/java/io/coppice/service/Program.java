@@ -1,6 +1,8 @@
 package io.coppice.service;
 
 import io.coppice.run.log.Log;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.SchemaRegistry;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
 import java.util.concurrent.Callable;
@@ -37,7 +39,7 @@ public abstract class Program implements Callable<Integer> {
   /**
    * Starts the service and returns at once.
    *
-   * @throws io.coppice.run.user.UserError if an option is wrong
+   * @throws UserError if an option is wrong
    */
   protected abstract Service start(Log log, MeterRegistry meters) throws Exception;
 
@@ -72,7 +74,11 @@ public abstract class Program implements Callable<Integer> {
     checkTopics(cluster);
     Log log = Log.of(cluster.config());
     if (!log.cluster().isRelayed()) {
-      log.serdes().registerAll(log.cluster().topicPrefix());
+      try {
+        log.serdes().registerAll(log.cluster().topicPrefix());
+      } catch (SchemaRegistry.UnreachableException e) {
+        throw UserError.notYet(e, "%s.", e.getMessage());
+      }
     }
     return log;
   }
