@@ -52,7 +52,7 @@ x-keeper: &keeper
   <<: *program
   command: [keeper]
   volumes: ["partners:/var/lib/coppice/partners"]
-  mem_limit: 256m
+  mem_limit: 352m
   healthcheck:
     <<: *health
     test: [CMD, bash, -c, *answers, "8084", /health]

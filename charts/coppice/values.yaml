@@ -70,7 +70,7 @@ trial:
     resources: {requests: {cpu: 50m}, limits: {memory: 352Mi}}
   keeper:
     storage: 1Gi
-    resources: {requests: {cpu: 50m}, limits: {memory: 256Mi}}
+    resources: {requests: {cpu: 50m}, limits: {memory: 352Mi}}
 
 # For the Prometheus operator: a PodMonitor, and a PrometheusRule with the alerts of docs/metrics.md.
 podMonitor:
