@@ -81,8 +81,7 @@ public final class EmbeddedBroker implements AutoCloseable {
     return start(directory, port, settings -> settings.putAll(more));
   }
 
-  private static EmbeddedBroker start(
-      Path directory, int port, Consumer<Properties> more) {
+  private static EmbeddedBroker start(Path directory, int port, Consumer<Properties> more) {
     checkPort(port); // before creating any file
     EmbeddedBroker broker = new EmbeddedBroker(BrokerDirectory.open(directory), more);
     KafkaExits.divertTo(broker.exitListener);
