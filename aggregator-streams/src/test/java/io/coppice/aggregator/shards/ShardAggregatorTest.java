@@ -317,7 +317,8 @@ class ShardAggregatorTest {
   void commitsAfterAnAggregate() {
     List<TestUpdate> round = round(0);
     round.forEach(this::send);
-    assertThat(task.context.committed()).isFalse();
+    assertThat(task.context.committed()).as("any first report may be the last").isTrue();
+    task.context.resetCommit();
     close(0, round);
     assertThat(task.context.committed()).isTrue();
   }
