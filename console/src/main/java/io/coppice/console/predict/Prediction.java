@@ -26,13 +26,15 @@ import java.util.Optional;
  * @param data at least one image
  * @param leftOut rows of the file that are missing in {@code data}, by position from 0
  * @param err receives the progress on a terminal
- * @throws UserError if the images do not fit the model's network
  */
 public record Prediction(TrainedModel model, Dataset data, BitSet leftOut, PrintWriter err) {
 
   /** The maximum size of a batch's activations. */
   private static final long MOST_ACTIVATION_BYTES = 1L << 30;
 
+  /**
+   * @throws UserError if the images do not fit the model's network
+   */
   public Prediction {
     try {
       Predictor.checkFits(data, model.architecture());
