@@ -155,18 +155,26 @@ public record TopicCatalogue(String prefix) {
    */
   public Sizing check(Admin admin, Duration patience) throws InterruptedException {
     long giveUp = System.nanoTime() + patience.toNanos();
-    Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
-    Optional<Topic> missing = describe(admin, partitions);
-    while (missing.isPresent()) {
-      if (System.nanoTime() > giveUp) {
-        throw new MissingException(
-            "Topic "
-                + missing.get().name(prefix)
-                + " is missing; start an aggregator; it creates the topic.");
+    while (true) {
+      try {
+        return check(admin);
+      } catch (MissingException e) {
+        if (System.nanoTime() > giveUp) {
+          throw e;
+        }
+        Thread.sleep(PAUSE);
       }
-      Thread.sleep(PAUSE);
-      missing = describe(admin, partitions);
     }
+  }
+
+  private MissingException missing(Topic topic) {
+    return new MissingException(
+        "Topic " + topic.name(prefix) + " is missing; start an aggregator; it creates the topic.");
+  }
+
+  private Sizing check(Admin admin) throws InterruptedException {
+    Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
+    Failures.throwIf(describe(admin, partitions), this::missing);
     int byShard = sameCount(partitions, Topic.Partitioning.BY_SHARD);
     int byRun = sameCount(partitions, Topic.Partitioning.BY_RUN);
     if (byShard == 0 || byRun == 0) {
@@ -214,7 +222,9 @@ public record TopicCatalogue(String prefix) {
         recordBytes =
             Math.min(recordBytes, Integer.parseInt(actual.get(Topic.RECORD_BYTES).value()));
       } catch (ExecutionException e) {
-        if (!(e.getCause() instanceof AuthorizationException)) {
+        if (e.getCause() instanceof UnknownTopicOrPartitionException) {
+          throw missing(topic); // another broker has answered, which does not know it yet
+        } else if (!(e.getCause() instanceof AuthorizationException)) {
           throw undescribed(topic, e);
         }
       }
