@@ -104,7 +104,9 @@ class CoppiceTest {
   @Tag("slow")
   void theDemoEndsWhenItsModelStalls() {
     String demo = "demo --model logistic --pruning none --agents 2 --learning-rate 1e-30 --dir";
+    System.setProperty("coppice.home", ".."); // the digits are in the project's directory
     CommandRun run = CommandRun.of(with(List.of(demo.split(" ")), temporary.toString()));
+    System.clearProperty("coppice.home");
     assertThat(run.exitCode()).as(run.err()).isZero();
     assertThat(run.out()).containsSubsequence("no better accuracy", "since round 0", "Verified: ");
   }

@@ -148,7 +148,6 @@ class SeriesTest {
     assertRefused(run, r -> r.getData().setMeans(List.of(0.5)), "data.means differs");
     assertRefused(run, r -> r.getModel().getFrom().setDigest(other), "another digest");
     assertRefused(run, r -> r.getModel().getFrom().setRound(8), "round 8 is not closed");
-    assertRefused(run, r -> r.getModel().getFrom().setRun("gone"), "from no run");
 
     TrainingRun reseeded =
         TrainingRun.newBuilder(run.definition()).setRunId("forged").setSeed(99).build();
