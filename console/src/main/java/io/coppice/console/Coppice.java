@@ -88,9 +88,12 @@ public final class Coppice implements Callable<Integer> {
     commandLine.setExecutionStrategy(Coppice::execute);
     commandLine.setExecutionExceptionHandler(
         (failure, command, parsed) -> {
-          LogFile.record(failure);
+          int code = failure instanceof UserError error ? error.exitCode() : FAILED;
+          if (code != BAD_INPUT) { // programs log to the terminal
+            LogFile.record(failure);
+          }
           command.getErr().println(UserError.sentence(failure));
-          return failure instanceof UserError error ? error.exitCode() : FAILED;
+          return code;
         });
     return commandLine;
   }
