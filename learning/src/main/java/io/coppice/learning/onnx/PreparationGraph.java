@@ -229,9 +229,14 @@ public final class PreparationGraph {
   private static DataSpec numbered(ModelProto model, String means) {
     List<Dimension> output =
         model.getGraph().getOutput(0).getType().getTensorType().getShape().getDimList();
-    return DataSpec.numbered((int) output.getLast().getDimValue())
-        .scaledBy(
-            new PixelScaling(numbers(means), numbers(property(model, DEVIATIONS).orElseThrow())));
+    try {
+      List<Double> deviations = numbers(property(model, DEVIATIONS).orElse(""));
+      return DataSpec.numbered((int) output.getLast().getDimValue())
+          .scaledBy(new PixelScaling(numbers(means), deviations));
+    } catch (NumberFormatException e) {
+      throw new DataFormatException(
+          e, "The metadata %s and %s must both be lists of numbers.", MEANS, DEVIATIONS);
+    }
   }
 
   private static List<Double> numbers(String list) {

@@ -246,6 +246,10 @@ class OnnxFileTest {
     assertThat(OnnxNetwork.preparation(file))
         .contains(DataSpec.numbered(10).scaledBy(PixelScaling.CIFAR10));
 
+    Files.write(file, model.removeMetadataProps(1).build().toByteArray());
+    assertThatThrownBy(() -> OnnxNetwork.preparation(file))
+        .hasMessageEndingWith("must both be lists of numbers.");
+
     model.addMetadataPropsBuilder().setKey("coppice.data").setValue("{");
     Files.write(file, model.build().toByteArray());
     assertThatThrownBy(() -> OnnxNetwork.preparation(file))
