@@ -20,10 +20,6 @@ final class DataOptions {
   @Option(names = "--link", paramLabel = "SPEED")
   private String link;
 
-  boolean areDigits() {
-    return data == null;
-  }
-
   LocalData.Options data() {
     return new LocalData.Options(
         data != null ? data : CoppiceHome.resolve("data", "mnist"),

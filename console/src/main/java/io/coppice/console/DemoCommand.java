@@ -1,6 +1,7 @@
 package io.coppice.console;
 
 import io.coppice.experiments.demo.Demo;
+import io.coppice.run.draft.RunDraft;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
@@ -29,14 +30,24 @@ final class DemoCommand extends Subcommand {
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     new Demo(
             new Demo.Options(
-                RunOptions.draft(spec),
+                draft(),
                 data.data(),
-                data.areDigits(),
                 dir != null ? dir : Path.of("coppice-data", now),
                 port,
                 Optional.ofNullable(report)),
             out,
             LogFile::open)
         .run();
+  }
+
+  /** Only the usual demo ends early: other settings may need many rounds before they gain. */
+  private RunDraft draft() {
+    RunDraft draft = RunOptions.draft(spec);
+    boolean isUsual =
+        spec.commandLine().getParseResult().matchedOptions().stream()
+            .allMatch(option -> option.longestName().matches("--(seed|dir|port|report)"));
+    return isUsual
+        ? draft.orElse("evaluation.patience", "10").orElse("pruning.importance", "last-round")
+        : draft;
   }
 }

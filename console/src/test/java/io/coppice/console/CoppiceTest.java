@@ -2,6 +2,10 @@ package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
@@ -38,6 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 
 /** Calls the commands as a user does. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
@@ -103,12 +108,27 @@ class CoppiceTest {
   @Test
   @Tag("slow")
   void theDemoEndsWhenItsModelStalls() {
-    String demo = "demo --model logistic --pruning none --agents 2 --learning-rate 1e-30 --dir";
     System.setProperty("coppice.home", ".."); // the digits are in the project's directory
-    CommandRun run = CommandRun.of(with(List.of(demo.split(" ")), temporary.toString()));
+    CommandRun run = CommandRun.of("demo", "--dir", temporary.toString());
     System.clearProperty("coppice.home");
     assertThat(run.exitCode()).as(run.err()).isZero();
-    assertThat(run.out()).containsSubsequence("no better accuracy", "since round 0", "Verified: ");
+    assertThat(run.out())
+        .containsSubsequence("no better accuracy", "Verified: ")
+        .containsPattern("After \\d\\d rounds: accuracy 0.9[6-9]");
+  }
+
+  @Test
+  void badInputLogsNoStackTrace() {
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    Logger logger = (Logger) LoggerFactory.getLogger(Coppice.class);
+    logger.setLevel(Level.ERROR);
+    logger.addAppender(log);
+    CommandRun run = CommandRun.of("broker", "--name", "host:1");
+    logger.detachAppender(log);
+    logger.setLevel(null);
+    assertThat(run.err().strip()).endsWith("it must be a host name, without a port.");
+    assertThat(log.list).isEmpty();
   }
 
   @Test

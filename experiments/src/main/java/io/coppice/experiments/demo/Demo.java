@@ -43,18 +43,12 @@ public final class Demo {
    *
    * @param draft the run
    * @param data what the agents train on
-   * @param areDigits whether these are the digits that come with Coppice
    * @param directory keeps the log
    * @param port the broker's port on 127.0.0.1; 0 for a free one
    * @param report file for the figures as JSON
    */
   public record Options(
-      RunDraft draft,
-      LocalData.Options data,
-      boolean areDigits,
-      Path directory,
-      int port,
-      Optional<Path> report) {}
+      RunDraft draft, LocalData.Options data, Path directory, int port, Optional<Path> report) {}
 
   private final Options options;
   private final PrintWriter out;
@@ -77,7 +71,7 @@ public final class Demo {
    */
   public void run() throws InterruptedException {
     LocalData data = new LocalData(options.data, options.draft);
-    RunDraft draft = brief(data.suit(options.draft));
+    RunDraft draft = data.suit(options.draft);
     TrainingRun.Builder run = Federation.withPartners(draft, Optional.empty()).complete();
     List<AgentData> shares = data.share(run.build());
     options.report.ifPresent(ReportFile::checkWritable);
@@ -100,21 +94,6 @@ public final class Demo {
           }
         },
         () -> say("%nStopped. The same command with --dir %s resumes the run.", options.directory));
-  }
-
-  /** Unless somebody has chosen its rounds, a run on the usual digits ends when it stalls. */
-  private RunDraft brief(RunDraft draft) {
-    if (!options.areDigits || draft.hasNoise() || options.draft.text("rounds").isPresent()) {
-      return draft;
-    }
-    RunDraft brief =
-        draft.orElse("evaluation.patience", "10").orElse("pruning.importance", "last-round");
-    try {
-      Federation.withPartners(brief, Optional.empty()).complete();
-      return brief;
-    } catch (UserError e) {
-      return draft; // some policies need all rounds
-    }
   }
 
   private void warnOfFewSamples(List<AgentData> shares, int batch) {
