@@ -159,7 +159,8 @@ services:
   # Creates the keys of all partners and agents, and ends. In a real run, each partner makes its own: docs/privacy.md.
   keys:
     <<: *program
-    # A snapshot says 'build', so its image is never stale. A release says 'missing': pull it, and build only if that fails.
+    # A snapshot says 'build', so its image is never stale. A release says 'missing': pull it, and
+    # build only if that fails.
     pull_policy: build
     build:
       context: .
@@ -230,7 +231,8 @@ services:
     environment:
       <<: *settings
       COPPICE_RELAY_NAME: ${COPPICE_HOST:-localhost}:${COPPICE_RELAY_PORT:-8443}
-    # With COPPICE_USER, it runs as that user, and shares the directory ./coalition with commands on this machine. Otherwise it has a volume.
+    # With COPPICE_USER, it runs as that user, and shares the directory ./coalition with commands on
+    # this machine. Otherwise it has a volume.
     user: &operator ${COPPICE_USER:-10001}
     volumes: &coalition ["${COPPICE_USER:+./}coalition:/var/lib/coppice/coalition"]
     ports: ["${COPPICE_RELAY_PORT:-8443}:8443"]

@@ -3,7 +3,8 @@
 #   docker build -f docker/Dockerfile -t coppice .                        # all programs
 #   docker build -f docker/Dockerfile --target agent -t coppice-agent .   # agents and keepers only
 #
-# With --build-arg WARM_UP=true, programs start in half the time. That adds minutes to the build, and 230 MB to the image.
+# With --build-arg WARM_UP=true, programs start in half the time. That adds minutes to the build,
+# and 230 MB to the image.
 
 # The compiler never runs under emulation. Only the native libraries differ between processors.
 FROM --platform=$BUILDPLATFORM eclipse-temurin:25-jdk AS build

@@ -40,7 +40,8 @@ read_push() {
   esac
 }
 
-# pack DIRECTORY ARCHIVE: adds the licence. The archive appears as a whole, and its files belong to nobody of this machine.
+# pack DIRECTORY ARCHIVE: adds the licence. The archive appears as a whole, and its files belong to
+# nobody of this machine.
 pack() {
   local owner=(--uid 0 --gid 0)
   [[ $(tar --version) != *GNU* ]] || owner=(--owner 0 --group 0)

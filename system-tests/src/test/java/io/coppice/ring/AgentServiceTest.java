@@ -115,12 +115,7 @@ class AgentServiceTest {
         new EdgeAgent(
             ring.kafka(),
             RunDefinition.of(read.build(), run.since()),
-            new AgentIdentity(
-                AGENT,
-                AgentKey.inMemory(ring.keys(AGENT)),
-                Consent.ANY,
-                Optional.empty(),
-                Optional.empty()),
+            identity(),
             AgentData.of(ring.share(AGENT)),
             device,
             DeviceLink.LOCAL,
@@ -164,6 +159,11 @@ class AgentServiceTest {
         TestRuns.tiny(id, 2, new Participation(1, 1, Definitions.NO_DEADLINE, null)).build());
   }
 
+  private AgentIdentity identity() {
+    AgentKey key = AgentKey.inMemory(ring.keys(AGENT));
+    return new AgentIdentity(AGENT, key, Consent.ANY, Optional.empty(), Optional.empty());
+  }
+
   private AgentService agent(List<String> runs) {
     return agent(runs, device);
   }
@@ -171,12 +171,7 @@ class AgentServiceTest {
   private AgentService agent(List<String> runs, SharedDevice on) {
     return new AgentService(
         ring.kafka(),
-        new AgentIdentity(
-            AGENT,
-            AgentKey.inMemory(ring.keys(AGENT)),
-            Consent.ANY,
-            Optional.empty(),
-            Optional.empty()),
+        identity(),
         runs,
         run -> AgentData.of(ring.share(AGENT)),
         on,

@@ -113,7 +113,7 @@ final class Optimiser {
   }
 
   private void step(float[] values, int from, int to) {
-    if (active == null) { // without indexes, the compiler makes vector instructions of it
+    if (active == null) {
       for (int i = from; i < to; i++) {
         values[i] = step(i, values[i]);
       }
