@@ -13,11 +13,12 @@ ARG TARGETARCH
 # Libraries stay in a cache. The mount is writable, but only what is moved out of it is kept.
 RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing=locked \
     case $TARGETARCH in \
-      amd64) profiles='linux-x86_64,!linux-arm64' ;; \
-      arm64) profiles='linux-arm64,!linux-x86_64' ;; \
+      amd64) platform=linux-x86_64 other=linux-arm64 ;; \
+      arm64) platform=linux-arm64 other=linux-x86_64 ;; \
       *) echo "Coppice does not run on $TARGETARCH: take amd64 or arm64." >&2; exit 1 ;; \
     esac && \
-    sh mvnw --batch-mode --no-transfer-progress package -pl console -am -P "$profiles" -DskipTests -Dcompiler.checks=-nowarn && \
+    sh mvnw --batch-mode --no-transfer-progress package -pl console -am -DskipTests -Dcompiler.checks=-nowarn \
+      -P "$platform,!$other" -Djavacpp.platform=$platform && \
     mkdir /built && mv console/target/lib console/target/coppice-console-*.jar keeper/target/class-path /built
 
 FROM eclipse-temurin:25-jdk AS parts
