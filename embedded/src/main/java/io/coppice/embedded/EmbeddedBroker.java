@@ -4,9 +4,10 @@ import io.coppice.schemas.Failures;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -58,7 +59,7 @@ public final class EmbeddedBroker implements AutoCloseable {
    *     in use, or was written by another version of Kafka; nothing is left running
    */
   public static EmbeddedBroker start(Path directory, int port) {
-    return start(directory, port, Map.of());
+    return start(directory, port, _ -> {});
   }
 
   /**
@@ -73,15 +74,11 @@ public final class EmbeddedBroker implements AutoCloseable {
   }
 
   /**
-   * Starts a broker like those of some clusters.
+   * Starts a broker with other settings.
    *
-   * @param more further settings
+   * @param more changes the usual settings
    */
-  static EmbeddedBroker start(Path directory, int port, Map<String, String> more) {
-    return start(directory, port, settings -> settings.putAll(more));
-  }
-
-  private static EmbeddedBroker start(Path directory, int port, Consumer<Properties> more) {
+  static EmbeddedBroker start(Path directory, int port, Consumer<Properties> more) {
     checkPort(port); // before creating any file
     EmbeddedBroker broker = new EmbeddedBroker(BrokerDirectory.open(directory), more);
     KafkaExits.divertTo(broker.exitListener);
@@ -191,16 +188,19 @@ public final class EmbeddedBroker implements AutoCloseable {
     if (server == null) {
       return true;
     }
-    Thread stopping =
-        Thread.ofPlatform()
-            .name("embedded-broker-shutdown")
-            .daemon()
-            .start(
-                () -> {
-                  server.shutdown();
-                  server.awaitShutdown();
-                });
-    if (joined(stopping)) {
+    CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+    Runnable shutdown =
+        () -> {
+          try {
+            server.shutdown();
+            server.awaitShutdown();
+          } finally {
+            stopped.complete(true);
+          }
+        };
+    Thread.ofPlatform().name("embedded-broker-shutdown").daemon().start(shutdown);
+    // join() waits even if interrupted. Otherwise the next start would have to recover the logs.
+    if (stopped.completeOnTimeout(false, SHUTDOWN_LIMIT.toSeconds(), TimeUnit.SECONDS).join()) {
       return true;
     }
     log.warn(
@@ -208,28 +208,6 @@ public final class EmbeddedBroker implements AutoCloseable {
         directory.path(),
         SHUTDOWN_LIMIT.toSeconds());
     return false;
-  }
-
-  /**
-   * Waits even if interrupted. Otherwise the broker would have to recover its logs at the next
-   * start.
-   */
-  private static boolean joined(Thread stopping) {
-    long giveUp = System.nanoTime() + SHUTDOWN_LIMIT.toNanos();
-    boolean interrupted = false;
-    try {
-      while (true) {
-        try {
-          return stopping.join(Duration.ofNanos(giveUp - System.nanoTime()));
-        } catch (InterruptedException e) {
-          interrupted = true;
-        }
-      }
-    } finally {
-      if (interrupted) {
-        Thread.currentThread().interrupt();
-      }
-    }
   }
 
   private void release() {

@@ -43,7 +43,10 @@ class TopicCatalogueTest {
   static void start() {
     broker =
         EmbeddedBroker.start(
-            temp, 0, Map.of("create.topic.policy.class.name", SmallRecords.class.getName()));
+            temp,
+            0,
+            settings ->
+                settings.put("create.topic.policy.class.name", SmallRecords.class.getName()));
     admin = Admin.create(Map.of("bootstrap.servers", broker.bootstrap()));
   }
 
