@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
 import org.apache.kafka.metadata.storage.Formatter;
 import org.apache.kafka.server.common.MetadataVersion;
@@ -123,11 +124,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
   /** Releases the lock. */
   @Override
   public void close() {
-    try {
-      lockFile.close();
-    } catch (IOException e) {
-      // The system releases the lock when the process ends.
-    }
+    Utils.closeQuietly(lockFile, "the broker's lock"); // the end of the process releases it, too
   }
 
   private static EmbeddedClusterException unusable(Path path, Exception e) {

@@ -54,12 +54,8 @@ final class LoopbackPorts {
 
   /** Whether a port that could not be opened caused a failure. */
   static boolean isBindFailure(Throwable failure) {
-    for (Throwable t = failure; t != null; t = t.getCause()) {
-      if (t instanceof BindException) {
-        return true;
-      }
-    }
-    return false;
+    return failure instanceof BindException
+        || (failure != null && isBindFailure(failure.getCause()));
   }
 
   private static ServerSocket bind(int port) throws IOException {

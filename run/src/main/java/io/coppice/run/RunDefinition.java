@@ -424,10 +424,6 @@ public record RunDefinition(
   }
 
   public Loss loss() {
-    return switch (definition.getLoss()) {
-      case BCE_WITH_LOGITS -> Loss.BCE_WITH_LOGITS;
-      case SOFTMAX_CROSS_ENTROPY -> Loss.SOFTMAX_CROSS_ENTROPY;
-      case SQUARED_ERROR -> Loss.SQUARED_ERROR;
-    };
+    return Loss.valueOf(definition.getLoss().name());
   }
 }

@@ -54,7 +54,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.slf4j.LoggerFactory;
+import org.apache.kafka.common.utils.Utils;
 
 /**
  * The ring in this process: aggregator, pruning service and agents on a broker of their own. Each
@@ -347,11 +347,7 @@ public final class Federation implements AutoCloseable {
   @Override
   public void close() {
     while (!started.isEmpty()) {
-      try {
-        started.pop().close();
-      } catch (Exception e) {
-        LoggerFactory.getLogger(Federation.class).warn("could not be closed cleanly", e);
-      }
+      Utils.closeQuietly(started.pop(), "a service");
     }
   }
 }

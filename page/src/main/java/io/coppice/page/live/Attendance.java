@@ -1,8 +1,5 @@
 package io.coppice.page.live;
 
-import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
-
 /**
  * What each agent did in a round. Two bytes per agent, so that many agents and rounds fit into
  * memory and into a browser. Agents are numbered in the order in which they joined.
@@ -21,40 +18,36 @@ final class Attendance {
   /** Was silent until the round closed. */
   static final char SILENT = 's';
 
-  private static final byte UNKNOWN = ' ';
+  private static final char UNKNOWN = ' ';
   private static final char SHORTEST = 'A';
   private static final char LONGEST = 'z';
 
-  private byte[] fates = {};
-  private byte[] training = {};
+  private final StringBuilder fates = new StringBuilder(0);
+  private final StringBuilder training = new StringBuilder(0);
 
   char fate(int agent) {
-    return agent < fates.length ? (char) fates[agent] : NOT_ASKED;
+    return agent < fates.length() ? fates.charAt(agent) : NOT_ASKED;
   }
 
   void set(int agent, char fate) {
     grow(agent);
-    fates[agent] = (byte) fate;
+    fates.setCharAt(agent, fate);
   }
 
   /** Notes how long an agent has trained. */
   void trained(int agent, double seconds) {
     grow(agent);
-    training[agent] = (byte) letter(seconds);
+    training.setCharAt(agent, letter(seconds));
   }
 
   boolean hasTrained(int agent) {
-    return agent < training.length && training[agent] != UNKNOWN;
+    return agent < training.length() && training.charAt(agent) != UNKNOWN;
   }
 
   private void grow(int agent) {
-    int before = fates.length;
-    if (agent >= before) {
-      fates = Arrays.copyOf(fates, agent + 1);
-      training = Arrays.copyOf(training, agent + 1);
-      Arrays.fill(fates, before, agent + 1, (byte) NOT_ASKED);
-      Arrays.fill(training, before, agent + 1, UNKNOWN);
-    }
+    int missing = Math.max(0, agent + 1 - fates.length());
+    fates.repeat(NOT_ASKED, missing);
+    training.repeat(UNKNOWN, missing);
   }
 
   /** A duration as a letter. A is a millisecond; every third letter doubles it. */
@@ -64,20 +57,16 @@ final class Attendance {
   }
 
   int count(char fate) {
-    int count = 0;
-    for (byte one : fates) {
-      count += one == fate ? 1 : 0;
-    }
-    return count;
+    return (int) fates.chars().filter(one -> one == fate).count();
   }
 
   /** What the agents did, one letter each. */
   String fates() {
-    return new String(fates, StandardCharsets.ISO_8859_1);
+    return fates.toString();
   }
 
   /** How long the agents trained, one letter each; a space if unknown. */
   String training() {
-    return new String(training, StandardCharsets.ISO_8859_1);
+    return training.toString();
   }
 }

@@ -4,7 +4,6 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -58,15 +57,7 @@ final class KafkaSink implements RecordSink {
   @Override
   public long commit() {
     producer.commitTransaction();
-    return last == null ? 0 : timestamp(last);
-  }
-
-  private static long timestamp(Future<RecordMetadata> written) {
-    try {
-      return written.get().timestamp();
-    } catch (InterruptedException | ExecutionException e) {
-      throw new AssertionError("a commit waits for every record", e);
-    }
+    return last == null ? 0 : last.resultNow().timestamp(); // a commit waits for every record
   }
 
   @Override

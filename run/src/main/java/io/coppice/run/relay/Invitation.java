@@ -39,10 +39,14 @@ public record Invitation(
     LocalDate expires,
     Optional<String> certificate) {
 
-  private static final String HEAD =
+  private static final String TEXT =
       """
       # Invitation of %s to train together. It is valid once, until %s.
       # Keep it to yourself, and use it with:  coppice join %1$s.invitation --data YOUR-DATA
+      address=%3$s
+      partner=%1$s
+      expires=%2$s
+      secret=%4$s
       """;
 
   /**
@@ -84,15 +88,9 @@ public record Invitation(
 
   /** The content of its file, with the secret. */
   public String text() {
-    StringBuilder text = new StringBuilder(String.format(HEAD, partner, expires));
-    text.append("address=").append(address).append('\n');
-    text.append("partner=").append(partner).append('\n');
-    text.append("expires=").append(expires).append('\n');
-    text.append("secret=")
-        .append(Base64.getEncoder().encodeToString(secret.getEncoded()))
-        .append('\n');
-    certificate.ifPresent(value -> text.append("certificate=").append(value).append('\n'));
-    return text.toString();
+    String key = Base64.getEncoder().encodeToString(secret.getEncoded());
+    return TEXT.formatted(partner, expires, address, key)
+        + certificate.map(value -> "certificate=" + value + "\n").orElse("");
   }
 
   /**

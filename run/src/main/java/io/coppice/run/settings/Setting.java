@@ -2,8 +2,10 @@ package io.coppice.run.settings;
 
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.apache.avro.Schema;
 import org.apache.avro.generic.IndexedRecord;
 
@@ -39,12 +41,9 @@ public record Setting(
   }
 
   private static String camelCase(String key) {
-    StringBuilder field = new StringBuilder();
-    for (String word : key.split("-")) {
-      field.append(
-          field.isEmpty() ? word : Character.toUpperCase(word.charAt(0)) + word.substring(1));
-    }
-    return field.toString();
+    return Pattern.compile("-(.)")
+        .matcher(key)
+        .replaceAll(m -> m.group(1).toUpperCase(Locale.ROOT));
   }
 
   /** Sets another field name. */
