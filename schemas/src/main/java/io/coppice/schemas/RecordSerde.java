@@ -17,7 +17,6 @@ import org.apache.avro.specific.SpecificDatumWriter;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
 import org.apache.kafka.common.serialization.Deserializer;
-import org.apache.kafka.common.serialization.Serde;
 import org.apache.kafka.common.serialization.Serializer;
 
 /**
@@ -27,8 +26,7 @@ import org.apache.kafka.common.serialization.Serializer;
  * <p>Avro converts records with an older schema to the current class. All our schemas are
  * BACKWARD_TRANSITIVE compatible. Safe for use by many threads.
  */
-public final class RecordSerde<T extends SpecificRecord>
-    implements Serde<T>, Serializer<T>, Deserializer<T> {
+public final class RecordSerde<T extends SpecificRecord> implements Serializer<T>, Deserializer<T> {
 
   private static final byte MAGIC = 0;
   private static final int HEADER_BYTES = 5;
@@ -169,16 +167,6 @@ public final class RecordSerde<T extends SpecificRecord>
       }
     }
     return bytes;
-  }
-
-  @Override
-  public Serializer<T> serializer() {
-    return this;
-  }
-
-  @Override
-  public Deserializer<T> deserializer() {
-    return this;
   }
 
   @Override
