@@ -20,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
@@ -111,7 +110,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
     return manifest
         .file(topic, partition)
         .<RecordCursor>map(file -> new BundleCursor(directory, file, keys, offset))
-        .orElseGet(() -> RecordCursor.of(Collections.emptyIterator()));
+        .orElse(Optional::empty);
   }
 
   /**

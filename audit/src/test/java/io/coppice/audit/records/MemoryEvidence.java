@@ -12,6 +12,7 @@ import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -185,11 +186,12 @@ public final class MemoryEvidence implements EvidenceSource {
 
   @Override
   public RecordCursor readFrom(RunDefinition of, Topic topic, int partition, long offset) {
-    return RecordCursor.of(
+    Iterator<LogRecord> records =
         in(topic, partition).tailMap(offset, true).values().stream()
             .filter(record -> LogKeys.isOfRun(record.key(), of.id()))
             .toList()
-            .iterator());
+            .iterator();
+    return () -> records.hasNext() ? Optional.of(records.next()) : Optional.empty();
   }
 
   @Override

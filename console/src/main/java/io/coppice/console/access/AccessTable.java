@@ -139,11 +139,6 @@ public record AccessTable(List<Grant> grants) {
     return value;
   }
 
-  /** The users other than agents, in the order of the table. */
-  public List<String> roles() {
-    return grants.stream().map(Grant::role).filter(role -> !role.equals(AGENT)).distinct().toList();
-  }
-
   /**
    * The access control lists that the table describes.
    *

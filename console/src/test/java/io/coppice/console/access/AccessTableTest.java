@@ -120,7 +120,7 @@ class AccessTableTest {
 
   @Test
   void nobodyDeletesTheLogOrGrantsRights() {
-    for (String role : AccessTable.read(TABLE).roles()) {
+    for (String role : roles(AccessTable.read(TABLE))) {
       assertThat(topicsWith(AclOperation.DELETE, role)).as(role).isEmpty();
       assertThat(topicsWith(AclOperation.ALTER, role)).as(role).isEmpty();
       assertThat(may(role, AclOperation.ALTER, ResourceType.CLUSTER, "kafka-cluster")).isFalse();
@@ -174,7 +174,7 @@ class AccessTableTest {
             boss    delete             group *
             """);
     AccessTable table = AccessTable.read(file);
-    assertThat(table.roles()).containsExactly("boss");
+    assertThat(roles(table)).containsExactly("boss");
     assertThat(table.bindings(List.of("a", "b")))
         .extracting(
             binding ->
@@ -243,5 +243,14 @@ class AccessTableTest {
       }
     }
     return topics;
+  }
+
+  /** The users other than agents, in the order of the table. */
+  private static List<String> roles(AccessTable table) {
+    return table.grants().stream()
+        .map(AccessTable.Grant::role)
+        .filter(role -> !role.equals(AccessTable.AGENT))
+        .distinct()
+        .toList();
   }
 }

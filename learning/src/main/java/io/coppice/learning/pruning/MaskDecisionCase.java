@@ -7,7 +7,6 @@ import io.coppice.learning.data.JsonObject;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
@@ -62,17 +61,7 @@ public record MaskDecisionCase(
     return of(JsonObject.read(file));
   }
 
-  /**
-   * Reads a case from a stream.
-   *
-   * @param source what the user calls the stream; messages begin with it
-   * @throws DataFormatException if the stream is not such a case
-   */
-  public static MaskDecisionCase read(InputStream in, String source) {
-    return of(JsonObject.read(in, source));
-  }
-
-  private static MaskDecisionCase of(JsonObject json) {
+  static MaskDecisionCase of(JsonObject json) {
     List<JsonObject> layers = json.objects("layers");
     ParameterLayout layout = layout(layers);
     double[] computation = json.nonNegatives("comp_coefficients");

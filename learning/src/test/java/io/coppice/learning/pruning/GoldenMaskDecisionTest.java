@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.coppice.learning.data.JsonObject;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
@@ -45,7 +46,7 @@ class GoldenMaskDecisionTest {
     JsonNode expected = resource(name).get("expected");
     MaskDecisionCase decisionCase;
     try (InputStream in = open(name)) {
-      decisionCase = MaskDecisionCase.read(in, name);
+      decisionCase = MaskDecisionCase.of(JsonObject.read(in, name));
     }
     MaskDecision.Result result = decisionCase.decide();
     JsonNode json = JSON.readTree(decisionCase.toJson(result));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.JsonObject;
 import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -105,7 +106,8 @@ class MaskDecisionCaseTest {
   }
 
   private static MaskDecisionCase read(String json) {
-    return MaskDecisionCase.read(
-        new ByteArrayInputStream(json.getBytes(StandardCharsets.UTF_8)), "case.json");
+    return MaskDecisionCase.of(
+        JsonObject.read(
+            new ByteArrayInputStream(json.getBytes(StandardCharsets.UTF_8)), "case.json"));
   }
 }

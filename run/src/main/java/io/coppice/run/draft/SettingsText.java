@@ -1,7 +1,5 @@
 package io.coppice.run.draft;
 
-import static java.util.stream.Collectors.joining;
-
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
@@ -45,20 +43,6 @@ public final class SettingsText {
                   setting.kind().words()));
     }
     return file.toString();
-  }
-
-  /** The table of settings in Markdown. */
-  public static String table() {
-    return Settings.ALL.stream()
-        .map(
-            setting ->
-                "| `%s` | %s | %s | %s |\n"
-                    .formatted(
-                        setting.key(),
-                        setting.about(),
-                        setting.kind().words(),
-                        setting.byDefault()))
-        .collect(joining("", "| setting | what | values | default |\n|---|---|---|---|\n", ""));
   }
 
   /**

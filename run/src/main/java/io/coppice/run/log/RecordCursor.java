@@ -1,6 +1,5 @@
 package io.coppice.run.log;
 
-import java.util.Iterator;
 import java.util.Optional;
 
 /** Reads one run's records in one partition, in order. Used by one thread at a time. */
@@ -14,20 +13,5 @@ public interface RecordCursor extends AutoCloseable {
   Optional<LogRecord> next();
 
   @Override
-  void close();
-
-  /** Reads records that are in memory. */
-  static RecordCursor of(Iterator<LogRecord> records) {
-    return new RecordCursor() {
-      @Override
-      public Optional<LogRecord> next() {
-        return records.hasNext() ? Optional.of(records.next()) : Optional.empty();
-      }
-
-      @Override
-      public void close() {
-        // Nothing is open.
-      }
-    };
-  }
+  default void close() {}
 }
