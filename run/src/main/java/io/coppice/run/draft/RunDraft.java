@@ -112,15 +112,12 @@ public final class RunDraft {
    * @throws UserError if it cannot be read
    */
   public RunDraft file(Path file) {
-    return take(RunFile.read(file, problems));
+    return file(RunFile.read(file), file);
   }
 
   RunDraft file(String text, Path file) {
-    return take(RunFile.parse(text, file, problems));
-  }
-
-  private RunDraft take(Map<String, RunFile.Value> values) {
-    values.forEach((key, value) -> set(key, new Given(value.json(), value.place(), key)));
+    RunFile.parse(text, file, problems)
+        .forEach((key, value) -> set(key, new Given(value.json(), value.place(), key)));
     return this;
   }
 

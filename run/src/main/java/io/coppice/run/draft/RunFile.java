@@ -48,13 +48,8 @@ final class RunFile {
     this.file = file;
   }
 
-  /** The values of a file by key. Adds its mistakes to {@code problems}. */
-  static Map<String, Value> read(Path file, List<String> problems) {
-    return parse(text(file), file, problems);
-  }
-
   /**
-   * The values in a file's text by key.
+   * The values in a file's text by key. Adds its mistakes to {@code problems}.
    *
    * @param file name for messages; relative paths start in its directory
    */
@@ -65,7 +60,7 @@ final class RunFile {
     return reader.values;
   }
 
-  private static String text(Path file) {
+  static String read(Path file) {
     try {
       if (!Files.exists(file)) {
         throw UserError.badInput("--file: There is no file " + file + ".");
