@@ -4,7 +4,6 @@ import io.coppice.learning.model.Mask;
 import io.coppice.run.policy.Decision;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskPublished;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -22,14 +21,7 @@ public final class DecisionFigures {
   public static Map<String, String> differences(
       MaskPublished published, Mask before, Decision decided) {
     Map<String, String> differences = new LinkedHashMap<>();
-    MaskDecisionFigures due =
-        new MaskDecisionFigures(
-            decided.decrease(),
-            decided.objectiveBefore(),
-            decided.objectiveAfter(),
-            Arrays.stream(before.grownSince(decided.mask())).boxed().toList(),
-            Arrays.stream(decided.mask().grownSince(before)).boxed().toList(),
-            decided.stopReason());
+    MaskDecisionFigures due = decided.changesSince(before);
     for (var field : MaskDecisionFigures.getClassSchema().getFields()) {
       Object found =
           published.getDecision() == null ? null : published.getDecision().get(field.pos());

@@ -30,7 +30,6 @@ import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -211,16 +210,7 @@ final class RunPublisher extends RunWorker {
   }
 
   private void addDecision(MaskPublished published, Due round) {
-    Mask before = follower.fold().mask();
-    published.setDecision(
-        MaskDecisionFigures.newBuilder()
-            .setDecrease(round.decision.decrease())
-            .setObjectiveBefore(round.decision.objectiveBefore())
-            .setObjectiveAfter(round.decision.objectiveAfter())
-            .setRemoved(boxed(before.grownSince(round.mask)))
-            .setRegrown(boxed(round.mask.grownSince(before)))
-            .setStopReason(round.decision.stopReason())
-            .build());
+    published.setDecision(round.decision.changesSince(follower.fold().mask()));
     published.setCost(round.cost);
     published.setFigures(round.decision.toLog());
     OptionalDouble probed = round.decision.probeDensity();
@@ -295,10 +285,6 @@ final class RunPublisher extends RunWorker {
         .setDensity(mask.density())
         .setDigest(ByteBuffer.allocate(0))
         .build();
-  }
-
-  private static List<Integer> boxed(int[] values) {
-    return Arrays.stream(values).boxed().toList();
   }
 
   private static String percent(Mask mask) {

@@ -1,7 +1,9 @@
 package io.coppice.run.policy;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.PolicyFigure;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalDouble;
@@ -57,5 +59,17 @@ public record Decision(
   public List<PolicyFigure> toLog() {
     return new TreeMap<>(figures)
         .entrySet().stream().map(f -> new PolicyFigure(f.getKey(), f.getValue())).toList();
+  }
+
+  /**
+   * What the decision has changed, for a record.
+   *
+   * @param before the mask in force when the decision was made
+   */
+  public MaskDecisionFigures changesSince(Mask before) {
+    List<Integer> removed = Arrays.stream(before.grownSince(mask)).boxed().toList();
+    List<Integer> regrown = Arrays.stream(mask.grownSince(before)).boxed().toList();
+    return new MaskDecisionFigures(
+        decrease, objectiveBefore, objectiveAfter, removed, regrown, stopReason);
   }
 }
