@@ -16,7 +16,6 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectReason;
-import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -51,7 +50,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     throwIf(ModelRules.mask(run, mask));
   }
 
-  /** Checks an aggregate without its round, which may not be known yet. See {@link #fits}. */
+  /** Checks an aggregate without its round, which may not be known yet. The fold does the rest. */
   void aggregate(Entry entry, AggregateShard shard) throws UnfitRecordException {
     isAt(
         entry,
@@ -95,16 +94,6 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     }
   }
 
-  /**
-   * Checks an aggregate against its closed round.
-   *
-   * @param values length of the whole vector
-   */
-  public void fits(AggregateShard shard, RoundClosed closed, int values)
-      throws UnfitRecordException {
-    throwIf(ModelRules.aggregate(run, closed, values, shard));
-  }
-
   void checkpoint(Entry entry, CheckpointShard shard) throws UnfitRecordException {
     isAt(entry, shard.getRunId(), LogKeys.checkpoint(shard.getRunId(), shard.getShard()));
     isInPartition(entry, shard.getShard());
@@ -144,7 +133,8 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
 
   // Shared checks
 
-  private static void throwIf(Optional<Fault> fault) throws UnfitRecordException {
+  /** Refuses a record that has a fault. */
+  public static void throwIf(Optional<Fault> fault) throws UnfitRecordException {
     if (fault.isPresent()) {
       throw new UnfitRecordException(
           fault.get().reason() == RejectReason.DIGEST_MISMATCH

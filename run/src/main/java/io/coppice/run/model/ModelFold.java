@@ -4,6 +4,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogPosition;
@@ -43,7 +44,6 @@ public final class ModelFold {
 
   private final RunDefinition run;
   private final FoldDetail detail;
-  private final RecordChecks checks;
   private final Consumer<FoldedRound> listener;
   private final IgnoredRecord.Listener ignored;
   private final int lastRound;
@@ -81,7 +81,6 @@ public final class ModelFold {
         run,
         detail,
         Integer.MAX_VALUE,
-        new RecordChecks(run, 1),
         listener,
         unfit -> {
           throw new IllegalArgumentException(unfit.detail());
@@ -96,13 +95,11 @@ public final class ModelFold {
       RunDefinition run,
       FoldDetail detail,
       int lastRound,
-      RecordChecks checks,
       Consumer<FoldedRound> listener,
       IgnoredRecord.Listener ignored) {
     this.run = run;
     this.detail = detail;
     this.lastRound = lastRound;
-    this.checks = checks;
     this.listener = listener;
     this.ignored = ignored;
     this.optimiser = new Optimiser(run);
@@ -407,7 +404,7 @@ public final class ModelFold {
     private void place(Part part) {
       AggregateShard shard = part.shard();
       try {
-        checks.fits(shard, round, length);
+        RecordChecks.throwIf(ModelRules.aggregate(run, round, length, shard));
         if (blocks[shard.getShard()] != null) {
           throw new UnfitRecordException(
               Reason.DUPLICATE, "The aggregate already has shard %d.", shard.getShard());

@@ -9,7 +9,6 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RecordChecks;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.schemas.AggregateShard;
@@ -110,14 +109,7 @@ public final class RunFollower implements AutoCloseable {
     this.ignored = new IgnoredLog(listener::ignored);
     int shardPartitions = reader.partitions(Topic.AGGREGATES);
     this.records = new RunRecords(log.serdes(), run, shardPartitions, ignored);
-    this.fold =
-        new ModelFold(
-            run,
-            detail,
-            lastRound,
-            new RecordChecks(run, shardPartitions),
-            listener::folded,
-            ignored);
+    this.fold = new ModelFold(run, detail, lastRound, listener::folded, ignored);
     this.runPartition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     this.start = start;
     long since = run.searchedSince();

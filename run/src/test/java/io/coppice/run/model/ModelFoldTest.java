@@ -9,7 +9,6 @@ import io.coppice.run.TestRecords;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogPosition;
-import io.coppice.run.log.RecordChecks;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
@@ -65,8 +64,7 @@ class ModelFoldTest {
   private ModelFold fold(
       RunDefinition definition, FoldDetail detail, int lastRound, Consumer<FoldedRound> told) {
     ignored.clear();
-    return new ModelFold(
-        definition, detail, lastRound, new RecordChecks(definition, 1), told, ignored::add);
+    return new ModelFold(definition, detail, lastRound, told, ignored::add);
   }
 
   private static void give(ModelFold fold, AggregateShard shard) {
