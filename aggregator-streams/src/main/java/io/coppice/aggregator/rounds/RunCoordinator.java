@@ -291,7 +291,8 @@ final class RunCoordinator {
     for (Contributor contributor : contributors()) {
       ByteBuffer deltas = state.participants().get(contributor.getAgentId()).getStart();
       if (deltas.hasRemaining() && !deltas.equals(deltasDigest())) {
-        rejectStart(contributor, "The agent has signed another aggregate of the round before.", at);
+        String detail = "The agent has signed another aggregate of the round before.";
+        reject(contributor.getAgentId(), RejectReason.OTHER_START, detail, at);
       }
     }
     rejectTooLarge(at);
@@ -319,7 +320,7 @@ final class RunCoordinator {
     for (Contributor contributor : contributors) {
       if (norm(contributor) > most) {
         reject(
-            contributor,
+            contributor.getAgentId(),
             RejectReason.TOO_LARGE,
             String.format(
                 Locale.ROOT,
@@ -337,19 +338,10 @@ final class RunCoordinator {
     return Math.sqrt(state.participants().get(contributor.getAgentId()).getSquares());
   }
 
-  private void rejectStart(Contributor contributor, String detail, long at) {
-    reject(contributor, RejectReason.OTHER_START, detail, at);
-  }
-
-  private void reject(Contributor contributor, RejectReason reason, String detail, long at) {
-    append(
-        new UpdateRejected(
-            state.round(),
-            contributor.getAgentId(),
-            contributor.getSubmissionDigest(),
-            reason,
-            detail),
-        at);
+  /** Rejects the update that a participant has submitted in the open round. */
+  private void reject(String agentId, RejectReason reason, String detail, long at) {
+    ByteBuffer submission = state.participants().get(agentId).getSubmission();
+    append(new UpdateRejected(state.round(), agentId, submission, reason, detail), at);
   }
 
   /**
@@ -365,10 +357,9 @@ final class RunCoordinator {
     ByteBuffer usual = Collections.max(starts.entrySet(), Map.Entry.comparingByValue()).getKey();
     for (Contributor contributor : contributors()) {
       if (!state.participants().get(contributor.getAgentId()).getStart().equals(usual)) {
-        rejectStart(
-            contributor,
-            "The update was trained from another model than most of this round's updates.",
-            at);
+        String detail =
+            "The update was trained from another model than most of this round's updates.";
+        reject(contributor.getAgentId(), RejectReason.OTHER_START, detail, at);
       }
     }
     List<String> left = contributors().stream().map(Contributor::getAgentId).toList();
@@ -422,20 +413,12 @@ final class RunCoordinator {
 
   /** Rejects updates whose shards were not all checked. */
   private void rejectIncomplete(long at) {
-    List.copyOf(state.participants().entrySet())
-        .forEach(
-            participant -> {
-              if (participant.getValue().getStatus() == Status.PENDING) {
-                append(
-                    new UpdateRejected(
-                        state.round(),
-                        participant.getKey(),
-                        participant.getValue().getSubmission(),
-                        RejectReason.INCOMPLETE,
-                        "Not all of the update's shards had been checked when the round closed."),
-                    at);
-              }
-            });
+    String detail = "Not all of the update's shards had been checked when the round closed.";
+    for (String agentId : List.copyOf(state.participants().keySet())) {
+      if (state.participants().get(agentId).getStatus() == Status.PENDING) {
+        reject(agentId, RejectReason.INCOMPLETE, detail, at);
+      }
+    }
   }
 
   private void forgetAttempts() {
@@ -576,7 +559,10 @@ final class RunCoordinator {
     }
     Participant before = state.participants().get(agentId);
     if (before.getStatus() == Status.PENDING) {
-      replace(submission, before, at);
+      forgetAttempt(agentId, before.getSubmission());
+      String detail =
+          "Not all of the update's shards had been checked when its sender submitted another one.";
+      reject(agentId, RejectReason.INCOMPLETE, detail, at);
     }
     Admission admission = admission();
     Basis basis = submission.getBasis();
@@ -634,20 +620,6 @@ final class RunCoordinator {
 
   private ByteBuffer namedDigest() {
     return ContentDigest.of(run.id(), state.named().orElseThrow());
-  }
-
-  /** Replaces an update that never became complete. */
-  private void replace(UpdateSubmitted submission, Participant before, long at) {
-    forgetAttempt(submission.getAgentId(), before.getSubmission());
-    append(
-        new UpdateRejected(
-            submission.getRound(),
-            submission.getAgentId(),
-            before.getSubmission(),
-            RejectReason.INCOMPLETE,
-            "Not all of the update's shards had been checked when its sender submitted another"
-                + " one."),
-        at);
   }
 
   /** Adds the check of one partition. */
