@@ -18,9 +18,12 @@ import java.util.stream.IntStream;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.Deserializer;
+import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.common.serialization.Serializer;
 import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.processor.StreamPartitioner;
+import org.apache.kafka.streams.state.StoreBuilder;
+import org.apache.kafka.streams.state.Stores;
 
 /**
  * The aggregator's topology: two parts that communicate only through topics.
@@ -68,7 +71,7 @@ public final class AggregatorTopology {
                     ShardAggregator.DEFAULT_ROOM,
                     telemetry),
             "shard-inputs")
-        .addStateStore(ShardAggregator.store(), "shard-aggregator");
+        .addStateStore(store(ShardAggregator.STORE), "shard-aggregator");
     Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
     shards.add(ShardAggregator.AGGREGATES, Topic.AGGREGATES, serdes.aggregates, byShard());
     shards.add(ShardAggregator.IMPORTANCE, Topic.IMPORTANCE, serdes.aggregates, byShard());
@@ -93,13 +96,19 @@ public final class AggregatorTopology {
             "round-coordinator",
             () -> new RoundCoordinator(serdes, prefix, partitions, telemetry),
             "run-inputs")
-        .addStateStore(RoundCoordinator.store(), "round-coordinator");
+        .addStateStore(store(RoundCoordinator.STORE), "round-coordinator");
     Sinks rounds = new Sinks(topology, prefix, "round-coordinator");
     rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
     rounds.add(RoundCoordinator.CLOSES, Topic.CLOSES, serdes.closes, toAllPartitions());
     rounds.add(RoundCoordinator.TICKS, Topic.TICKS, serdes.ticks, null);
     rounds.add(RoundCoordinator.REJECTS, Topic.REJECTS, serdes.rejects, null);
     return topology;
+  }
+
+  /** A state store on disk, with a changelog and without a cache. */
+  private static StoreBuilder<?> store(String name) {
+    return Stores.keyValueStoreBuilder(
+        Stores.persistentKeyValueStore(name), Serdes.String(), Serdes.ByteArray());
   }
 
   /** The outputs of a processor. */
@@ -110,11 +119,7 @@ public final class AggregatorTopology {
     <V> void add(
         String name, Topic topic, Serializer<V> values, StreamPartitioner<byte[], V> partitioner) {
       Serializer<byte[]> keys = new ByteArraySerializer();
-      if (partitioner == null) {
-        topology.addSink(name, topic.name(prefix), keys, values, processor);
-      } else {
-        topology.addSink(name, topic.name(prefix), keys, values, partitioner, processor);
-      }
+      topology.addSink(name, topic.name(prefix), keys, values, partitioner, processor);
     }
   }
 

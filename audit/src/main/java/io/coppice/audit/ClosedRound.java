@@ -2,13 +2,11 @@ package io.coppice.audit;
 
 import io.coppice.run.ledger.Agent;
 import io.coppice.run.log.LogRecord;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.UpdateRejected;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * A closed round and the ledger entries since the previous one.
@@ -31,18 +29,6 @@ record ClosedRound(
 
   /** An entry of the ledger that rejects a submission. */
   record Rejection(LogRecord record, UpdateRejected rejected) {}
-
-  /**
-   * All senders whose values are in the sum: the contributors, and in a private run the keepers
-   * with weight 1.
-   */
-  List<Contributor> summands() {
-    return Stream.concat(
-            closed.getContributors().stream(),
-            closed.getUnblindings().stream()
-                .map(u -> new Contributor(u.getKeeper(), 1L, u.getSubmissionDigest())))
-        .toList();
-  }
 
   int round() {
     return closed.getRound();

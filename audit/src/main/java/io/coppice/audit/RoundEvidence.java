@@ -1,5 +1,6 @@
 package io.coppice.audit;
 
+import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.UpdateShape;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
@@ -29,7 +30,7 @@ record RoundEvidence(
         round.closed(),
         shape,
         submissions,
-        round.summands().stream()
+        ModelRules.summands(round.closed()).stream()
             .collect(Collectors.toMap(Contributor::getAgentId, Contributor::getSubmissionDigest)));
   }
 

@@ -5,6 +5,7 @@ import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Admission;
 import io.coppice.run.ledger.Agent;
+import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.user.Digests;
@@ -60,7 +61,7 @@ final class SubmissionVerifier implements AutoCloseable {
    */
   Map<String, UpdateSubmitted> verify(ClosedRound round, Admission admission) {
     claim(round.rejections());
-    List<Contributor> summands = round.summands();
+    List<Contributor> summands = ModelRules.summands(round.closed());
     summands.forEach(summand -> claimed.add(summand.getSubmissionDigest()));
     for (Rejection rejection : round.rejections()) {
       verify(rejection, round.agents().get(rejection.rejected().getAgentId()), round);

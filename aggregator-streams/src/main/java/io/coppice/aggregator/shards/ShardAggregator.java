@@ -1,5 +1,6 @@
 package io.coppice.aggregator.shards;
 
+import static io.coppice.aggregator.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.InputRecords;
@@ -12,6 +13,7 @@ import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
 import io.coppice.run.ShardValues;
 import io.coppice.run.ledger.LedgerEvent;
+import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.PartitionShards;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
@@ -41,17 +43,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.processor.PunctuationType;
 import org.apache.kafka.streams.processor.api.Processor;
 import org.apache.kafka.streams.processor.api.ProcessorContext;
 import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.processor.api.RecordMetadata;
-import org.apache.kafka.streams.state.KeyValueStore;
-import org.apache.kafka.streams.state.StoreBuilder;
-import org.apache.kafka.streams.state.Stores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,7 +72,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ShardAggregator implements Processor<byte[], byte[], byte[], SpecificRecord> {
 
-  /** The one state store. */
+  /** The one state store. A cache would not help, because entries are never rewritten. */
   public static final String STORE = ReferenceStore.NAME;
 
   /** Sinks. */
@@ -133,15 +130,6 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     this.updateLogs = updateLogs;
     this.room = room;
     this.telemetry = telemetry;
-  }
-
-  /**
-   * The state store of the processor, on disk and with a changelog. A cache would not help, because
-   * entries are never rewritten.
-   */
-  public static StoreBuilder<KeyValueStore<String, byte[]>> store() {
-    return Stores.keyValueStoreBuilder(
-        Stores.persistentKeyValueStore(STORE), Serdes.String(), Serdes.ByteArray());
   }
 
   @Override
@@ -228,12 +216,11 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       }
     }
     if (repeated) {
-      throw new UnusableRecordException(
-          Fault.of(
-              RejectReason.DUPLICATE,
-              "This submission already has %s shard %d.",
-              shard.getKind(),
-              shard.getShard()));
+      throw unusable(
+          RejectReason.DUPLICATE,
+          "This submission already has %s shard %d.",
+          shard.getKind(),
+          shard.getShard());
     }
   }
 
@@ -263,11 +250,10 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             .attempt(summand.attempt())
             .filter(a -> !a.agreesWith(summand.reference()))
             .isPresent()) {
-      throw new UnusableRecordException(
-          new Fault(
-              RejectReason.MALFORMED,
-              "All shards of an update must have the same mask version, weight and numbers of"
-                  + " shards."));
+      throw unusable(
+          RejectReason.MALFORMED,
+          "All shards of an update must have the same mask version, weight and numbers of"
+              + " shards.");
     }
     return summand;
   }
@@ -306,8 +292,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       return;
     }
     if (!(LedgerEvent.of(entry) instanceof LedgerEvent.Closed(var closed))) {
-      throw new UnusableRecordException(
-          new Fault(RejectReason.MALFORMED, "This topic is only for closed rounds and runs."));
+      throw unusable(RejectReason.MALFORMED, "This topic is only for closed rounds and runs.");
     }
     UnusableRecordException.throwIf(ShardChecks.close(entry.getRunId(), closed));
     try (RunContext _ = RunContext.of(entry.getRunId(), closed.getRound())) {
@@ -319,8 +304,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       throws UnusableRecordException {
     if (closed.getRound()
         <= references.lastClosed(id.runId()).orElse(ShardChecks.BEFORE_ALL_ROUNDS)) {
-      throw new UnusableRecordException(
-          Fault.of(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound()));
+      throw unusable(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound());
     }
     NavigableMap<ShardId, List<Summand>> summands = summands(id, closed);
     Map<ShardId, Accumulator> sums = sums(id, summands);
@@ -360,7 +344,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
         .forEach(k -> summands.put(new ShardId(ShardKind.IMPORTANCE, k), new ArrayList<>()));
     OpenRound round = openRounds.getOrDefault(id, new OpenRound());
     for (var block : summands.entrySet()) {
-      for (AttemptId attempt : attempts(closed)) {
+      for (Contributor sender : ModelRules.summands(closed)) {
+        AttemptId attempt = new AttemptId(sender.getAgentId(), sender.getSubmissionDigest());
         block
             .getValue()
             .add(
@@ -373,16 +358,6 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       sameLength(block.getKey(), block.getValue());
     }
     return summands;
-  }
-
-  /** What is summed: the updates of all contributors, and in a private run the unblindings. */
-  private static List<AttemptId> attempts(RoundClosed closed) {
-    return Stream.concat(
-            closed.getContributors().stream()
-                .map(c -> new AttemptId(c.getAgentId(), c.getSubmissionDigest())),
-            closed.getUnblindings().stream()
-                .map(u -> new AttemptId(u.getKeeper(), u.getSubmissionDigest())))
-        .toList();
   }
 
   /**
@@ -409,12 +384,11 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   private static void sameLength(ShardId shard, List<Summand> parts)
       throws UnusableRecordException {
     if (parts.stream().map(part -> part.reference().getValueCount()).distinct().count() > 1) {
-      throw new UnusableRecordException(
-          Fault.of(
-              RejectReason.WRONG_SHAPE,
-              "The contributors' %s shards %d have different numbers of values.",
-              shard.kind(),
-              shard.shard()));
+      throw unusable(
+          RejectReason.WRONG_SHAPE,
+          "The contributors' %s shards %d have different numbers of values.",
+          shard.kind(),
+          shard.shard());
     }
   }
 

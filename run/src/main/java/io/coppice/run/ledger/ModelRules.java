@@ -20,7 +20,6 @@ import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
-import io.coppice.schemas.Unblinding;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -127,12 +126,7 @@ public final class ModelRules {
           shard.getTotalWeight(),
           weight);
     }
-    List<String> due =
-        Stream.concat(
-                closed.getContributors().stream().map(Contributor::getAgentId),
-                closed.getUnblindings().stream().map(Unblinding::getKeeper))
-            .sorted()
-            .toList();
+    List<String> due = summands(closed).stream().map(Contributor::getAgentId).sorted().toList();
     List<String> summed =
         shard.getContributions().stream().map(Contribution::getAgentId).sorted().toList();
     return summed.equals(due)
@@ -144,6 +138,18 @@ public final class ModelRules {
             summed,
             closed.getRound(),
             due);
+  }
+
+  /**
+   * All senders whose values are in a round's sum: the contributors, and in a private run the
+   * keepers with weight 1.
+   */
+  public static List<Contributor> summands(RoundClosed closed) {
+    return Stream.concat(
+            closed.getContributors().stream(),
+            closed.getUnblindings().stream()
+                .map(u -> new Contributor(u.getKeeper(), 1L, u.getSubmissionDigest())))
+        .toList();
   }
 
   /**
