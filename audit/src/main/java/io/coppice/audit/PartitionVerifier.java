@@ -19,10 +19,12 @@ import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Recomputes the aggregates of one partition, round by round. Each aggregate names the updates in
@@ -148,16 +150,11 @@ final class PartitionVerifier implements AutoCloseable {
   private void openImportance(int round) {
     if (importance == null) {
       importance = new PeekingCursor(source.read(run, Topic.IMPORTANCE, partition));
-      while (!fromStart && isBefore(importance.peek(), round)) {
-        importance.next();
+      if (!fromStart) {
+        importance.skipWhile(
+            next -> next.value() instanceof AggregateShard shard && shard.getRound() < round);
       }
     }
-  }
-
-  private static boolean isBefore(Optional<LogRecord> record, int round) {
-    return record.isPresent()
-        && record.get().value() instanceof AggregateShard shard
-        && shard.getRound() < round;
   }
 
   // Aggregates
@@ -261,17 +258,13 @@ final class PartitionVerifier implements AutoCloseable {
 
   private LogRecord update(Summand summand) {
     long offset = summand.contribution().getOffset();
-    while (updates.peek().filter(record -> record.offset() < offset).isPresent()) {
-      updates.next();
+    Optional<LogRecord> update = updates.nextAt(offset);
+    if (update.isEmpty()) {
+      String what =
+          "The record is missing, but " + summand.into().record.position() + " contains it.";
+      throw Violation.gone(Topic.UPDATES, partition, offset, what);
     }
-    if (updates.peek().filter(record -> record.offset() == offset).isEmpty()) {
-      throw Violation.gone(
-          Topic.UPDATES,
-          partition,
-          offset,
-          "The record is missing, but " + summand.into().record.position() + " contains it.");
-    }
-    return updates.next().orElseThrow();
+    return update.get();
   }
 
   private long add(LogRecord record, Summand summand, RoundEvidence round) {
@@ -363,10 +356,8 @@ final class PartitionVerifier implements AutoCloseable {
 
   @Override
   public void close() {
-    for (PeekingCursor cursor : new PeekingCursor[] {aggregates, importance, updates}) {
-      if (cursor != null) {
-        cursor.close();
-      }
-    }
+    Stream.of(aggregates, importance, updates)
+        .filter(Objects::nonNull)
+        .forEach(PeekingCursor::close);
   }
 }

@@ -9,6 +9,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
 
@@ -59,11 +60,21 @@ final class PeekingCursor implements AutoCloseable {
     return taken;
   }
 
-  /** The next value of a type, without taking it. Skips other records. */
-  <T> Optional<T> peek(Class<T> type) {
-    while (peek().filter(record -> !type.isInstance(record.value())).isPresent()) {
+  void skipWhile(Predicate<LogRecord> isSkipped) {
+    while (peek().filter(isSkipped).isPresent()) {
       next();
     }
+  }
+
+  /** Skips to the record at an offset and takes it; empty if there is none. */
+  Optional<LogRecord> nextAt(long offset) {
+    skipWhile(record -> record.offset() < offset);
+    return next().filter(record -> record.offset() == offset);
+  }
+
+  /** The next value of a type, without taking it. Skips other records. */
+  <T> Optional<T> peek(Class<T> type) {
+    skipWhile(record -> !type.isInstance(record.value()));
     return peek().map(record -> type.cast(record.value()));
   }
 

@@ -222,12 +222,8 @@ public final class RoundReader implements AutoCloseable {
   }
 
   private UpdateShard update(PeekingCursor partition, long offset, int round) {
-    while (partition.peek().filter(record -> record.offset() < offset).isPresent()) {
-      partition.next();
-    }
     return partition
-        .next()
-        .filter(record -> record.offset() == offset)
+        .nextAt(offset)
         .map(LogRecord::value)
         .filter(UpdateShard.class::isInstance)
         .map(UpdateShard.class::cast)
