@@ -29,11 +29,12 @@ final class CheckpointVerifier implements AutoCloseable {
 
   /**
    * @param firstRound skips checkpoints of earlier rounds
+   * @param partitions of the checkpoints; empty to verify none
    */
-  CheckpointVerifier(EvidenceSource source, RunDefinition run, int firstRound) {
+  CheckpointVerifier(RunDefinition run, int firstRound, List<PeekingCursor> partitions) {
     this.run = run;
     this.firstRound = firstRound;
-    this.partitions = PeekingCursor.ofShards(source, run, Topic.CHECKPOINTS);
+    this.partitions = partitions;
   }
 
   /**
@@ -69,17 +70,6 @@ final class CheckpointVerifier implements AutoCloseable {
                 new UnusableCheckpointException(
                     "The log has no checkpoint of run %s for round %d or earlier.",
                     run.id(), round));
-  }
-
-  private CheckpointVerifier(RunDefinition run) {
-    this.run = run;
-    this.firstRound = run.firstRound();
-    this.partitions = List.of();
-  }
-
-  /** Verifies no checkpoints: in a run that continues, they come some time after their rounds. */
-  static CheckpointVerifier none(RunDefinition run) {
-    return new CheckpointVerifier(run);
   }
 
   /**

@@ -16,7 +16,6 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Topic;
 import java.util.Optional;
-import java.util.OptionalInt;
 
 /** Checks that a run starts from the model of the earlier run that it names. */
 public final class Lineage {
@@ -125,15 +124,8 @@ public final class Lineage {
   public static RunModel model(
       EvidenceSource source, RunDefinition run, EarlierRound round, int threads)
       throws InterruptedException {
-    var options =
-        new RunVerifier.Options(
-            OptionalInt.empty(),
-            OptionalInt.empty(),
-            Optional.of(Digests.hex(round.getDigest())),
-            threads);
-    try (var pass =
-        new RunVerifier(source, run, options, _ -> {})
-        .new Pass(Optional.empty(), CheckpointVerifier.none(run))) {
+    Optional<String> seal = Optional.of(Digests.hex(round.getDigest()));
+    try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
       return pass.modelAfter(round.getRound());
     } catch (Pending missing) {
       throw missing.otherwise();

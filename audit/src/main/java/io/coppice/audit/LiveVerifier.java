@@ -6,7 +6,6 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
-import java.util.OptionalInt;
 
 /**
  * Verifies an unfinished run, round by round. Checks the same as {@link RunVerifier}, except
@@ -19,11 +18,7 @@ public final class LiveVerifier implements AutoCloseable {
 
   public LiveVerifier(Log log, RunDefinition run) {
     evidence = KafkaEvidence.live(log, run);
-    RunVerifier.Options all =
-        new RunVerifier.Options(OptionalInt.empty(), OptionalInt.empty(), Optional.empty(), 1);
-    pass =
-        new RunVerifier(evidence, run, all, verdict -> {})
-        .new Pass(Optional.empty(), CheckpointVerifier.none(run));
+    pass = RunVerifier.withoutCheckpoints(evidence, run, Optional.empty(), 1);
   }
 
   /**

@@ -115,7 +115,8 @@ public final class RunVerifier {
         recomputedFrom = start.get().round();
       }
       int checkpointsFrom = start.isPresent() ? recomputedFrom + 1 : recomputedFrom;
-      try (Pass pass = new Pass(start, new CheckpointVerifier(source, run, checkpointsFrom))) {
+      List<PeekingCursor> partitions = PeekingCursor.ofShards(source, run, Topic.CHECKPOINTS);
+      try (Pass pass = new Pass(start, new CheckpointVerifier(run, checkpointsFrom, partitions))) {
         pass.verify();
       }
       checkSeal();
@@ -145,6 +146,17 @@ public final class RunVerifier {
         pending,
         withoutVerdict,
         violation);
+  }
+
+  /**
+   * A pass that verifies no checkpoints: in a run that continues, they come some time after their
+   * rounds.
+   */
+  static Pass withoutCheckpoints(
+      EvidenceSource source, RunDefinition run, Optional<String> seal, int threads) {
+    Options options = new Options(OptionalInt.empty(), OptionalInt.empty(), seal, threads);
+    CheckpointVerifier none = new CheckpointVerifier(run, run.firstRound(), List.of());
+    return new RunVerifier(source, run, options, _ -> {}).new Pass(Optional.empty(), none);
   }
 
   /** One pass over the log. */
