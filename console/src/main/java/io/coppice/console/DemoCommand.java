@@ -29,12 +29,11 @@ final class DemoCommand extends Subcommand {
   void execute() throws Exception {
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     new Demo(
-            new Demo.Options(
-                draft(),
-                data.data(),
-                dir != null ? dir : Path.of("coppice-data", now),
-                port,
-                Optional.ofNullable(report)),
+            draft(),
+            data.data(),
+            dir != null ? dir : Path.of("coppice-data", now),
+            port,
+            Optional.ofNullable(report),
             out,
             LogFile::open)
         .run();

@@ -11,21 +11,13 @@ import java.util.Map;
 /**
  * Chooses the agent for initial pruning: the first in turn that is not known to be too slow, or
  * else the fastest. Agents tell their speed when they join, or join again to tell it.
+ *
+ * @param speeds by agent. The fixed seconds are those of a whole round of the dense network
  */
-final class PrunerChoice {
+record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
 
   /** Trying an agent takes time. After this many slow ones, the others are probably no faster. */
   private static final int MOST_TRIES = 4;
-
-  private final RunDefinition run;
-
-  /** By agent. The fixed seconds are those of a whole round of the dense network. */
-  private final Map<String, CostProfile> speeds;
-
-  PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
-    this.run = run;
-    this.speeds = speeds;
-  }
 
   /**
    * @param profile null if the agent has not measured itself

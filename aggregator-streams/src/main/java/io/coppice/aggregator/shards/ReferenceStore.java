@@ -10,7 +10,6 @@ import java.util.Locale;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
 import org.apache.kafka.common.serialization.StringSerializer;
-import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.state.KeyValueIterator;
 import org.apache.kafka.streams.state.KeyValueStore;
 
@@ -22,7 +21,7 @@ import org.apache.kafka.streams.state.KeyValueStore;
  * <p>Keys are text. {@code reference/RUN/ROUND/KIND/SHARD/OFFSET}, with hexadecimal numbers, sorts
  * in that order. The other key is {@code closed/RUN}.
  */
-final class ReferenceStore {
+record ReferenceStore(KeyValueStore<String, byte[]> store) {
 
   static final String NAME = "shard-references";
 
@@ -32,12 +31,6 @@ final class ReferenceStore {
   /** Makes rounds, which start at -1, sort as text. */
   private static final int ROUND_SHIFT = 1;
 
-  private final KeyValueStore<String, byte[]> store;
-
-  ReferenceStore(KeyValueStore<String, byte[]> store) {
-    this.store = store;
-  }
-
   void put(Summand summand) {
     store.put(key(summand), StateCodec.encode(Reference.getEncoder(), summand.reference()));
   }
@@ -46,10 +39,7 @@ final class ReferenceStore {
   void forEach(Consumer<Summand> action) {
     try (KeyValueIterator<String, byte[]> entries =
         store.prefixScan(REFERENCES, new StringSerializer())) {
-      while (entries.hasNext()) {
-        KeyValue<String, byte[]> entry = entries.next();
-        action.accept(summand(entry.key, entry.value));
-      }
+      entries.forEachRemaining(entry -> action.accept(summand(entry.key, entry.value)));
     }
   }
 

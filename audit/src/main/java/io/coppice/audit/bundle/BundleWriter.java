@@ -34,24 +34,17 @@ import org.apache.avro.specific.SpecificRecord;
  * <p>The ledger comes first. Everything that it refers to is older, so the copy of an unfinished
  * run is complete up to the ledger's end. Aggregates of rounds that close during the export are
  * left out. Otherwise the ledger would look cut off.
+ *
+ * @param source the log
+ * @param log where the log is, for the manifest; one line
+ * @param coppice version of the program
  */
-public final class BundleWriter {
+public record BundleWriter(EvidenceSource source, String log, String coppice) {
 
   private static final Pattern OURS = Pattern.compile("[a-z]+-\\d+\\.avro");
 
-  private final EvidenceSource source;
-  private final String log;
-  private final String coppice;
-
-  /**
-   * @param source the log
-   * @param log where the log is, for the manifest; one line
-   * @param coppice version of the program
-   */
-  public BundleWriter(EvidenceSource source, String log, String coppice) {
-    this.source = source;
-    this.log = log.replaceAll("\\p{Cntrl}", "?");
-    this.coppice = coppice;
+  public BundleWriter {
+    log = log.replaceAll("\\p{Cntrl}", "?");
   }
 
   /**

@@ -32,36 +32,25 @@ import java.util.function.Consumer;
 /**
  * Trains with a whole federation in this process. The log in one directory is its only state, so a
  * killed demo resumes from it.
+ *
+ * @param given the run, as far as the user has described it
+ * @param dataOptions what the agents train on
+ * @param directory keeps the log
+ * @param port the broker's port on 127.0.0.1; 0 for a free one
+ * @param report file for the figures as JSON
+ * @param openLogFile called with the file for log lines, once the directory has been checked
  */
-public final class Demo {
+public record Demo(
+    RunDraft given,
+    LocalData.Options dataOptions,
+    Path directory,
+    int port,
+    Optional<Path> report,
+    PrintWriter out,
+    Consumer<Path> openLogFile) {
 
   private static final DateTimeFormatter RUN_ID =
       DateTimeFormatter.ofPattern("'demo-'yyyyMMdd-HHmmss");
-
-  /**
-   * What a demo does.
-   *
-   * @param draft the run
-   * @param data what the agents train on
-   * @param directory keeps the log
-   * @param port the broker's port on 127.0.0.1; 0 for a free one
-   * @param report file for the figures as JSON
-   */
-  public record Options(
-      RunDraft draft, LocalData.Options data, Path directory, int port, Optional<Path> report) {}
-
-  private final Options options;
-  private final PrintWriter out;
-  private final Consumer<Path> openLogFile;
-
-  /**
-   * @param openLogFile called with the file for log lines, once the directory has been checked
-   */
-  public Demo(Options options, PrintWriter out, Consumer<Path> openLogFile) {
-    this.options = options;
-    this.out = out;
-    this.openLogFile = openLogFile;
-  }
 
   /**
    * Runs to the end of the training run, or resumes the one that the directory holds.
@@ -70,30 +59,28 @@ public final class Demo {
    *     on the way
    */
   public void run() throws InterruptedException {
-    LocalData data = new LocalData(options.data, options.draft);
-    RunDraft draft = data.suit(options.draft);
+    LocalData data = new LocalData(dataOptions, given);
+    RunDraft draft = data.suit(given);
     TrainingRun.Builder run = Federation.withPartners(draft, Optional.empty()).complete();
     List<AgentData> shares = data.share(run.build());
-    options.report.ifPresent(ReportFile::checkWritable);
-    Federation.checkPort(options.port);
-    data.prepare("--dir", options.directory, openLogFile);
-    DiskSpace.warning("--dir", options.directory, List.of(run.build()))
-        .ifPresent(w -> say("%s", w));
+    report.ifPresent(ReportFile::checkWritable);
+    Federation.checkPort(port);
+    data.prepare("--dir", directory, openLogFile);
+    DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(w -> say("%s", w));
     data.notes(run.build()).forEach(note -> say("%s", note));
     warnOfFewSamples(shares, run.getTraining().getBatchSize());
     DataDefaults.explain(data.choices(), draft, out);
     Interruptible.run(
         () -> {
-          try (Federation federation =
-              Federation.start(options.directory, options.port, data.test(), out)) {
+          try (Federation federation = Federation.start(directory, port, data.test(), out)) {
             train(
-                Federation.withPartners(draft, Optional.of(options.directory)).complete(),
+                Federation.withPartners(draft, Optional.of(directory)).complete(),
                 data,
                 shares,
                 federation);
           }
         },
-        () -> say("%nStopped. The same command with --dir %s resumes the run.", options.directory));
+        () -> say("%nStopped. The same command with --dir %s resumes the run.", directory));
   }
 
   private void warnOfFewSamples(List<AgentData> shares, int batch) {
@@ -118,10 +105,10 @@ public final class Demo {
     String id =
         existing
             .map(RunDefinition::id)
-            .or(options.draft::runId)
+            .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
     RunDefinition defined =
-        federation.define(options.draft, run.setRunId(id), options.directory + " holds", "--dir");
+        federation.define(given, run.setRunId(id), directory + " holds", "--dir");
     say(
         "%s run %s: %s with %s parameters, %d agents; %s",
         existing.isPresent() ? "Resuming" : "Starting",
@@ -151,7 +138,7 @@ public final class Demo {
       federation.train(view, shares, data.link(), out);
       Summary summary = Summary.of(view);
       summary.print(view, out);
-      options.report.ifPresent(file -> ReportFile.write(file, summary.json(view, data.toString())));
+      report.ifPresent(file -> ReportFile.write(file, summary.json(view, data.toString())));
       verify(log, defined);
       printCommands(defined);
     }
@@ -176,7 +163,6 @@ public final class Demo {
   }
 
   private void printCommands(RunDefinition run) {
-    Path directory = options.directory;
     say(
         "%nThe log is in %s (%s). To read it:",
         directory, Figures.bytes(DiskSpace.used(directory)));
