@@ -44,7 +44,7 @@ final class AuditDiffCommand extends Subcommand {
     EvidenceOption.Open open() {
       return bundle != null
           ? EvidenceOption.openBundle("--with-bundle", bundle)
-          : EvidenceOption.openDirectory(new LogOption.Directory("--with-dir", dir));
+          : EvidenceOption.openDirectory("--with-dir", dir);
     }
   }
 

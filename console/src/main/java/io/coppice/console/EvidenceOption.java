@@ -97,7 +97,7 @@ final class EvidenceOption {
       return openBundle("--bundle", bundle.dir);
     }
     if (directory != null) {
-      return openDirectory(directory);
+      return openDirectory("--dir", directory.dir);
     }
     return openLog(new OpenLog(cluster.open(), () -> {}), "the log at " + cluster.brokers());
   }
@@ -107,8 +107,8 @@ final class EvidenceOption {
    *
    * @throws UserError if there is none
    */
-  static Open openDirectory(LogOption.Directory directory) {
-    return openLog(directory.open(0), "the log in " + directory.path());
+  static Open openDirectory(String option, Path directory) {
+    return openLog(LogOption.open(option, directory, 0), "the log in " + directory);
   }
 
   /**

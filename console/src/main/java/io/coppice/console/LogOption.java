@@ -25,39 +25,7 @@ final class LogOption {
   /** The directory of a demo. */
   static final class Directory {
     @Option(names = "--dir", paramLabel = "DIR", required = true)
-    private Path dir;
-
-    /** The option that names the directory. */
-    private final String option;
-
-    Directory() {
-      this.option = "--dir";
-    }
-
-    /** A directory that another option names. */
-    Directory(String option, Path dir) {
-      this.option = option;
-      this.dir = dir;
-    }
-
-    Path path() {
-      return dir;
-    }
-
-    /**
-     * Starts the directory's broker and registry.
-     *
-     * @param port of the broker; 0 for a free one
-     * @throws UserError if the directory has no log
-     * @throws EmbeddedClusterException if another process uses it
-     */
-    OpenLog open(int port) {
-      if (!Files.isDirectory(dir.resolve("broker"))) {
-        throw UserError.badInput(option + " " + dir + " has no log of a demo or a comparison.");
-      }
-      EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
-      return new OpenLog(Log.of(embedded.config()), embedded);
-    }
+    Path dir;
   }
 
   /** A directory or a cluster. A given directory wins over a cluster in the environment. */
@@ -74,9 +42,27 @@ final class LogOption {
      * @throws UserError if there is none, or no option names it
      */
     OpenLog open() throws InterruptedException {
-      return directory != null ? directory.open(0) : new OpenLog(cluster.open(), () -> {});
+      return directory != null
+          ? LogOption.open("--dir", directory.dir, 0)
+          : new OpenLog(cluster.open(), () -> {});
     }
   }
 
   private LogOption() {}
+
+  /**
+   * Starts the broker and the registry of a demo's directory.
+   *
+   * @param option the option that names the directory
+   * @param port of the broker; 0 for a free one
+   * @throws UserError if the directory has no log
+   * @throws EmbeddedClusterException if another process uses it
+   */
+  static OpenLog open(String option, Path dir, int port) {
+    if (!Files.isDirectory(dir.resolve("broker"))) {
+      throw UserError.badInput(option + " " + dir + " has no log of a demo or a comparison.");
+    }
+    EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
+    return new OpenLog(Log.of(embedded.config()), embedded);
+  }
 }

@@ -18,7 +18,7 @@ final class ServeCommand extends Subcommand {
   @Override
   void execute() throws Exception {
     try (StopSignal stop = new StopSignal();
-        OpenLog log = directory.open(port)) {
+        OpenLog log = LogOption.open("--dir", directory.dir, port)) {
       out.printf(
           "Kafka at %s, schema registry at %s%n",
           log.log().cluster().bootstrapServers(), log.log().cluster().registryUrl());
