@@ -9,6 +9,7 @@ import io.coppice.console.tail.TextFormat;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.LogRecord;
+import io.coppice.run.log.RecordSource;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Topic;
@@ -73,10 +74,8 @@ final class TailCommand extends Subcommand {
     try (StopSignal stop = new StopSignal();
         OpenLog open = follow ? stop.untilThere(err, log::open) : log.open();
         LogReader reader = new LogReader(open.log().cluster())) {
-      LogTail tail =
-          follow && !fromBeginning
-              ? LogTail.fromNow(reader, topics)
-              : LogTail.fromBeginning(reader, topics);
+      long since = follow && !fromBeginning ? RecordSource.END : RecordSource.START;
+      LogTail tail = new LogTail(reader, topics, since);
       Function<LogRecord, AttributedString> format = new TextFormat(topics)::line;
       if (json) {
         JsonFormat lines = new JsonFormat();

@@ -16,6 +16,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
+import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.Commits;
@@ -160,8 +161,9 @@ class RelayServerTest {
     assertThat(log.runs()).extracting(RunDefinition::id).containsExactly(run.id());
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id());
         LogReader reader = new LogReader(log.cluster())) {
-      reader.followFromEnd(Topic.METRICS);
-      reader.followFromEnd(Topic.UPDATES); // the relay does not keep these in memory
+      reader.followSince(List.of(Topic.METRICS), RecordSource.END);
+      reader.followSince(
+          List.of(Topic.UPDATES), RecordSource.END); // the relay does not keep these in memory
       assertThat(reader.hasReachedEnd()).isTrue();
       assertThat(reader.poll(Duration.ofMillis(50))).isEmpty();
       writer.begin();

@@ -3,6 +3,7 @@ package io.coppice.console.tail;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
+import io.coppice.run.log.RecordSource;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,25 +26,18 @@ public final class LogTail {
   private final AppendOrder order = new AppendOrder();
   private boolean caughtUp;
 
-  private LogTail(LogReader reader, Collection<Topic> topics) {
+  /**
+   * @param since {@link RecordSource#START} for existing and new records, {@link RecordSource#END}
+   *     for new ones only
+   */
+  public LogTail(LogReader reader, Collection<Topic> topics, long since) {
+    reader.followSince(topics, since);
     this.reader = reader;
     for (Topic topic : topics) {
       for (int p = 0; p < reader.partitions(topic); p++) {
         partitions.add(new Place(topic, p));
       }
     }
-  }
-
-  /** Reads existing and new records. */
-  public static LogTail fromBeginning(LogReader reader, Collection<Topic> topics) {
-    topics.forEach(reader::followFromStart);
-    return new LogTail(reader, topics);
-  }
-
-  /** Reads only new records. */
-  public static LogTail fromNow(LogReader reader, Collection<Topic> topics) {
-    topics.forEach(reader::followFromEnd);
-    return new LogTail(reader, topics);
   }
 
   /** Whether all records from before the start were returned. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.RecordSource;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -65,7 +66,7 @@ class LogTailTest {
 
     List<Entry> read = new ArrayList<>();
     try (LogReader reader = new LogReader(embedded.config())) {
-      LogTail tail = LogTail.fromBeginning(reader, topics);
+      LogTail tail = new LogTail(reader, topics, RecordSource.START);
       while (!tail.hasCaughtUp()) {
         read.addAll(tail.poll(POLL));
       }
@@ -91,8 +92,8 @@ class LogTailTest {
         LogReader whole = new LogReader(embedded.config())) {
       send(producer, Topic.MASKS, 0, new byte[] {1});
       producer.flush();
-      LogTail now = LogTail.fromNow(reader, topics);
-      LogTail all = LogTail.fromBeginning(whole, topics);
+      LogTail now = new LogTail(reader, topics, RecordSource.END);
+      LogTail all = new LogTail(whole, topics, RecordSource.START);
       assertThat(now.hasCaughtUp()).isTrue();
       assertThat(await(all, 1)).containsExactly(1);
 
@@ -127,7 +128,7 @@ class LogTailTest {
             config.registryProperties());
     try (LogReader reader = new LogReader(other)) {
       assertThat(reader.partitions(Topic.ROUNDS)).isZero();
-      LogTail tail = LogTail.fromBeginning(reader, List.of(Topic.ROUNDS));
+      LogTail tail = new LogTail(reader, List.of(Topic.ROUNDS), RecordSource.START);
       assertThat(tail.hasCaughtUp()).isTrue();
     }
   }

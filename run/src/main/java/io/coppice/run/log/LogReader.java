@@ -83,11 +83,6 @@ public final class LogReader implements AutoCloseable {
     followSince(List.of(topic), RecordSource.START);
   }
 
-  /** Follows every partition of a topic from its end, so only new records arrive. */
-  public void followFromEnd(Topic topic) {
-    followSince(List.of(topic), RecordSource.END);
-  }
-
   /**
    * Follows one partition of each topic from the first record that the broker stamped at or after a
    * time.
