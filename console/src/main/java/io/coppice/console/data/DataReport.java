@@ -12,7 +12,6 @@ import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PictureFormat;
 import io.coppice.learning.data.Proposal;
-import io.coppice.learning.nn.Architecture;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.settings.SumRules;
@@ -43,7 +42,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
     DataSpec spec = data.spec();
-    boolean needsMlp = data.height() > 1 && !fits("lenet5", data);
+    boolean needsMlp = data.height() > 1 && !DataDefaults.fitsLenet(data);
     RunDraft draft = new RunDraft();
     label.ifPresent(column -> draft.option("--label", "data.label", column));
     List<String> notes =
@@ -171,15 +170,6 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     return Math.abs(value) < 100_000
         ? String.format(Locale.ROOT, "%.5g", value)
         : String.format(Locale.ROOT, "%,.0f", value);
-  }
-
-  private static boolean fits(String network, Dataset data) {
-    try {
-      new Architecture(network, data.channels(), data.height(), data.width(), 2);
-      return true;
-    } catch (IllegalArgumentException e) {
-      return false;
-    }
   }
 
   /**

@@ -218,11 +218,18 @@ public final class DataDefaults {
     if (data.height() == 1) {
       return new Choice("model.network", "mlp", "it is a table");
     }
+    return fitsLenet(data)
+        ? new Choice("model.network", "lenet5", "these are pictures")
+        : new Choice("model.network", "mlp", "the pictures are too small for others");
+  }
+
+  /** Whether pictures are large enough for the usual network. */
+  public static boolean fitsLenet(Dataset data) {
     try {
       new Architecture("lenet5", data.channels(), data.height(), data.width(), 2);
-      return new Choice("model.network", "lenet5", "these are pictures");
+      return true;
     } catch (IllegalArgumentException e) {
-      return new Choice("model.network", "mlp", "the pictures are too small for others");
+      return false;
     }
   }
 
