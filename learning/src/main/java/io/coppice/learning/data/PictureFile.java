@@ -154,12 +154,8 @@ record PictureFile(String name, Content content) {
   private static boolean isEnd(Throwable failure) {
     return failure != null
         && (failure instanceof EOFException
-            || message(failure).matches("(?i).*invalid (chunk|block) length.*")
+            || String.valueOf(failure.getMessage()).matches("(?i).*invalid (chunk|block) length.*")
             || isEnd(failure.getCause()));
-  }
-
-  private static String message(Throwable failure) {
-    return Objects.toString(failure.getMessage(), failure.toString()).replaceFirst("[.!]$", "");
   }
 
   /** EXIF's number for how the camera was held; 1 is upright. */

@@ -72,11 +72,7 @@ public sealed interface LayerSpec {
     @Override
     default void addTo(ParameterLayout.Builder layout, Shape input) {
       List<Integer> shape = weightShape(input);
-      if (prunable()) {
-        layout.weight(name(), shape);
-      } else {
-        layout.unprunableWeight(name(), shape);
-      }
+      layout.add(name(), ParameterTensor.Role.WEIGHT, shape, prunable());
       if (bias()) {
         layout.bias(name(), shape.getFirst());
       }
