@@ -86,7 +86,7 @@ securityContext:
 resources: {{ toJson .values.resources }}
 env:
   {{- range $name, $value := mergeOverwrite $env ($all.env | default dict) }}
-  - {name: {{ quote $name }}, value: {{ toJson $value | trimAll "\"" | printf "\"%s\"" }}}
+  - {name: {{ quote $name }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | toJson }}}
   {{- end }}
   {{- if eq .name "agent" }}
   - name: INDEX
