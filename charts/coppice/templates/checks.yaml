@@ -9,8 +9,10 @@
   {{- if not (regexMatch `^[\w.-]{1,64}$` .topicPrefix) }}
     {{- fail (printf "kafka.topicPrefix is '%s'; it must be 1 to 64 letters, digits, '.', '_', '-'." .topicPrefix) }}
   {{- end }}
-  {{- if and .clientProperties (not .bootstrap) }}
-    {{- fail "kafka.clientProperties needs kafka.bootstrap: the broker of the chart has no TLS and no passwords." }}
+{{- end }}
+{{- range list "kafka" "aggregator" "pruningService" "registry" "relay" "page" "console" }}
+  {{- if and (get $.Values .).clientProperties (not $.Values.kafka.bootstrap) }}
+    {{- fail (printf "%s.clientProperties needs kafka.bootstrap: the broker of the chart has no TLS and no passwords." .) }}
   {{- end }}
 {{- end }}
 {{- with .Values.relay.host }}
