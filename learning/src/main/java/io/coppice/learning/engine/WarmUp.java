@@ -67,9 +67,6 @@ public final class WarmUp {
 
   /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
   private static void compile(BooleanSupplier isWanted) {
-    if (System.getProperty("java.vm.info", "").contains("emulated-client")) {
-      return; // without the optimising compiler, plain loops remain faster
-    }
     try {
       int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MOST_STEPS;
       for (KernelPolicy policy : List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)) {

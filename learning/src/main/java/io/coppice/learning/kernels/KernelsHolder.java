@@ -13,15 +13,17 @@ final class KernelsHolder {
   private KernelsHolder() {}
 
   private static Kernels choose() {
-    if (ModuleLayer.boot().findModule("jdk.incubator.vector").isPresent()) {
+    // Without the optimising compiler, the Vector API is far slower than plain loops.
+    if (ModuleLayer.boot().findModule("jdk.incubator.vector").isPresent()
+        && !System.getProperty("java.vm.info", "").contains("emulated-client")) {
       Kernels kernels = new VectorKernels();
       LOG.info("Kernels: {}.", kernels.description());
       return kernels;
     }
     Kernels kernels = Kernels.scalar();
     LOG.warn(
-        "Kernels: {}, several times slower; start Java with --add-modules"
-            + " jdk.incubator.vector for the fast ones.",
+        "Kernels: {}, several times slower; the fast ones need Java's optimising compiler, and"
+            + " --add-modules jdk.incubator.vector.",
         kernels.description());
     return kernels;
   }
