@@ -42,6 +42,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 import org.apache.kafka.common.cache.LRUCache;
 
 /**
@@ -71,8 +72,14 @@ final class Gate implements NettyServerCustomizer {
   private static final long TURN = 20_000_000;
   private static final long BYTE = 50;
 
+  /** On top of that, for a byte of a request: it is copied, decoded and checked. */
+  private static final long UPLOAD = 150;
+
   /** For a repeated commit, which the relay looks for in the log. */
   private static final long SEARCH = 200_000_000;
+
+  /** The client picks one, and others cost the relay many times as much. All clients have P-256. */
+  private static final String[] KEY_EXCHANGES = {"x25519", "secp256r1"};
 
   private static final int CORES = Runtime.getRuntime().availableProcessors();
 
@@ -182,6 +189,9 @@ final class Gate implements NettyServerCustomizer {
       if (tls.isPresent()) {
         SSLEngine engine = tls.get().createSSLEngine();
         engine.setUseClientMode(false);
+        SSLParameters parameters = engine.getSSLParameters();
+        parameters.setNamedGroups(KEY_EXCHANGES);
+        engine.setSSLParameters(parameters);
         channel.pipeline().addFirst(new Brake(), new SslHandler(engine));
         pay(HANDSHAKE);
       }
@@ -271,6 +281,7 @@ final class Gate implements NettyServerCustomizer {
         context.close();
         return;
       }
+      pay(length * UPLOAD);
       body.writeBytes(
           ByteBufUtil.getBytes(content.content(), content.content().readerIndex(), length));
       if (content instanceof LastHttpContent) {

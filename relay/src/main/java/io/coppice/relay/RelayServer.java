@@ -325,7 +325,7 @@ public final class RelayServer implements Service {
                       422,
                       "The operator's Coppice does not know your version: ask which one to use."));
     } catch (IOException | AvroRuntimeException | NullPointerException e) { // for unknown types
-      throw Refusal.of(422, "This is not a schema: %s", e.getMessage());
+      throw Refusal.of(422, "This is not a schema that a relay can read.");
     }
   }
 

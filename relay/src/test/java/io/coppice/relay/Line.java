@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 
@@ -27,7 +28,10 @@ final class Line implements AutoCloseable {
   private final SSLSocket socket;
   private int length;
 
-  Line(Coalition coalition, String from) throws IOException, GeneralSecurityException {
+  /**
+   * @param groups the key exchanges that it offers; if there are none, the usual ones
+   */
+  Line(Coalition coalition, String from, String... groups) throws IOException, GeneralSecurityException {
     if (tls == null) {
       TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
       trust.init(coalition.key().store());
@@ -35,6 +39,9 @@ final class Line implements AutoCloseable {
       tls.init(null, trust.getTrustManagers(), null);
     }
     socket = (SSLSocket) tls.getSocketFactory().createSocket(plain(coalition, from), null, 0, true);
+    SSLParameters parameters = socket.getSSLParameters();
+    parameters.setNamedGroups(groups.length == 0 ? null : groups);
+    socket.setSSLParameters(parameters);
     socket.startHandshake();
   }
 

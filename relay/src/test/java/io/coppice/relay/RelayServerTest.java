@@ -72,6 +72,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
@@ -480,6 +482,14 @@ class RelayServerTest {
         .asString()
         .startsWith("a request failed with java.lang.IllegalArgumentException")
         .doesNotContain("EVIL");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"secp521r1", "ffdhe8192"})
+  void clientCannotPickACostlyKeyExchange(String group) throws Exception {
+    assertThatThrownBy(() -> new Line(coalition, Line.newAddress(), group).close())
+        .isInstanceOf(IOException.class);
+    new Line(coalition, Line.newAddress(), "secp384r1", "secp256r1").close();
   }
 
   @Test
