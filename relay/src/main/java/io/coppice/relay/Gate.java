@@ -70,10 +70,10 @@ final class Gate implements NettyServerCustomizer {
   private static final long HANDSHAKE = 80_000_000;
   private static final long SIGNATURE = 40_000_000;
   private static final long TURN = 20_000_000;
-  private static final long BYTE = 50;
+  private static final long BYTE = 100;
 
   /** On top of that, for a byte of a request: it is copied, decoded and checked. */
-  private static final long UPLOAD = 150;
+  private static final long UPLOAD = 100;
 
   /** For a repeated commit, which the relay looks for in the log. */
   private static final long SEARCH = 200_000_000;
