@@ -1,6 +1,7 @@
 """The way to the log: one HTTPS address, the operator's relay."""
 
 import base64
+import contextlib
 import http.client
 import re
 import ssl
@@ -23,6 +24,7 @@ ANSWER = 30  # seconds for any answer
 FIRST_ANSWER = 5  # seconds for the very first attempt: a firewall may drop it without a word
 PATIENCE = 120  # seconds that a relay may be away; restarting it takes a few
 FOREVER = float("inf")
+MOST_LOGINS = 5
 FIRST_PAUSE, LONGEST_PAUSE = 0.125, 8  # seconds between attempts
 PART_BYTES = 900 << 10  # some servers refuse bodies of more than 1 MiB
 MISSING_PARTS = 409
@@ -88,6 +90,12 @@ class Relay:
         return self._answer(method, path, body, "", 0, PATIENCE, False).decode()
 
     def _login(self, expired: str | None) -> str:
+        for _ in range(MOST_LOGINS - 1):
+            with contextlib.suppress(LoginError):  # a challenge counts once, so a lost answer needs a new one
+                return self._login_once(expired)
+        return self._login_once(expired)
+
+    def _login_once(self, expired: str | None) -> str:
         with self.lock:
             if self.token is None or self.token == expired:  # else another thread has a new one
                 challenge = self.ask_as_stranger("GET", "/v1/challenge")

@@ -19,8 +19,8 @@ final class Refusal extends RuntimeException {
   }
 
   /** The client is to log in again. */
-  static Refusal login() {
-    return new Refusal(403, true, "Log in first.");
+  static Refusal login(String sentence) {
+    return new Refusal(403, true, sentence);
   }
 
   int status() {

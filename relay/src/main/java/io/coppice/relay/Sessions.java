@@ -84,7 +84,7 @@ final class Sessions {
     long now = clock.millis();
     Optional<Long> expires = expires(challenge).filter(time -> time > now);
     if (expires.isEmpty() || used.putIfAbsent(challenge, expires.get()) != null) {
-      throw Refusal.of(403, "This login is too old, or was used before.");
+      throw Refusal.login("This login is too old, or was used before.");
     }
     used.values().removeIf(time -> time <= now);
     sessions.values().removeIf(session -> session.until() <= now);
@@ -134,11 +134,11 @@ final class Sessions {
   Partner partner(String token) {
     Session session = sessions.get(token);
     if (session == null || session.until() <= clock.millis()) {
-      throw Refusal.login();
+      throw Refusal.login("Log in first.");
     }
     return partners
         .findUser(session.partner())
         .filter(p -> p.agent().map(TrustedKey::getPublicKey).equals(Optional.of(session.key())))
-        .orElseThrow(Refusal::login);
+        .orElseThrow(() -> Refusal.login("Log in first."));
   }
 }

@@ -31,7 +31,8 @@ final class Line implements AutoCloseable {
   /**
    * @param groups the key exchanges that it offers; if there are none, the usual ones
    */
-  Line(Coalition coalition, String from, String... groups) throws IOException, GeneralSecurityException {
+  Line(Coalition coalition, String from, String... groups)
+      throws IOException, GeneralSecurityException {
     if (tls == null) {
       TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
       trust.init(coalition.key().store());

@@ -55,6 +55,7 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
@@ -330,6 +331,12 @@ class RelayServerTest {
     assertThat(stranger.askAsStranger("POST", "/v1/login", proof)).isNotEmpty();
     assertThatThrownBy(() -> stranger.askAsStranger("POST", "/v1/login", proof))
         .hasMessage("This login is too old, or was used before.");
+    assertThatThrownBy(
+            () ->
+                new Sessions(coalition.partners(), member.address(), InstantSource.system())
+                    .login(new String(proof, UTF_8)))
+        .as("after a restart")
+        .isInstanceOfSatisfying(Refusal.class, it -> assertThat(it.loginHelps()).isTrue());
     assertThatThrownBy(() -> stranger.askAsStranger("GET", "/v1/log", new byte[0]))
         .hasMessage("Log in first.");
   }

@@ -46,6 +46,7 @@ public final class RelayClient {
   private static final Duration ANSWER = Duration.ofSeconds(30);
 
   private static final Duration CONNECTION = Duration.ofSeconds(10);
+  private static final int MOST_LOGINS = 5;
   private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
 
   static {
@@ -138,7 +139,8 @@ public final class RelayClient {
    * @param expired the token that is no longer valid. Another thread may have a new one already
    */
   private synchronized String login(String expired) {
-    if (token == null || token.equals(expired)) {
+    // A challenge counts once, so a login whose answer was lost needs a new one.
+    for (int tries = 1; token == null || token.equals(expired); tries++) {
       String partner = membership.partner();
       String challenge = new String(askAsStranger("GET", "/v1/challenge", new byte[0]), UTF_8);
       byte[] signature =
@@ -148,7 +150,11 @@ public final class RelayClient {
               .array();
       String proof =
           String.join("\n", partner, challenge, Base64.getEncoder().encodeToString(signature));
-      token = new String(askAsStranger("POST", "/v1/login", proof.getBytes(UTF_8)), UTF_8);
+      var answer = answer(new Request("POST", "/v1/login", proof.getBytes(UTF_8)), "", PATIENCE);
+      if (tries == MOST_LOGINS || answer.headers().firstValue(LOGIN_HEADER).isEmpty()) {
+        token = new String(accepted(answer), UTF_8);
+        break; // it may be the same token
+      }
     }
     return token;
   }

@@ -1,0 +1,50 @@
+package io.coppice.run.relay;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import io.coppice.run.relay.RelayClient.Request;
+import io.coppice.schemas.keys.KeyFile;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class RelayClientTest {
+
+  /** A relay refuses a login that was repeated, or whose challenge is from before its restart. */
+  @Test
+  void refusedLoginIsTriedWithANewChallenge(@TempDir Path directory) throws Exception {
+    AtomicInteger challenges = new AtomicInteger();
+    HttpServer relay = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    relay.createContext(
+        "/",
+        exchange -> {
+          String path = exchange.getRequestURI().getPath();
+          int number = challenges.addAndGet(path.endsWith("challenge") ? 1 : 0);
+          boolean refuses = path.endsWith("login") && number < 7;
+          if (refuses) {
+            exchange.getResponseHeaders().add(RelayClient.LOGIN_HEADER, "required");
+          }
+          exchange.sendResponseHeaders(refuses ? 403 : 200, 0);
+          exchange.getResponseBody().write(("answer-" + number).getBytes(UTF_8));
+          exchange.close();
+        });
+    relay.start();
+    try {
+      Path key = directory.resolve("key.pem");
+      KeyFile.create(key);
+      String address = "http://127.0.0.1:" + relay.getAddress().getPort();
+      RelayClient client =
+          new RelayClient(new Membership(address, "east", key, Optional.empty(), Optional.empty()));
+      assertThatThrownBy(() -> client.ask(Request.get("/v1/log"))).hasMessage("answer-5");
+      assertThat(client.ask(Request.get("/v1/log"))).asString(UTF_8).isEqualTo("answer-7");
+    } finally {
+      relay.stop(0);
+    }
+  }
+}
