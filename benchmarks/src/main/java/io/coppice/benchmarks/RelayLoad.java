@@ -27,8 +27,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
 import org.apache.kafka.common.utils.Utils;
 import picocli.CommandLine;
 
@@ -45,6 +46,8 @@ public final class RelayLoad {
   private static final int WARM_UP = 20;
 
   private static final int ROUNDS = 20;
+
+  private static final int AT_A_TIME = 8;
 
   /** More of Kafka's clients do not fit into one process. */
   private static final int MOST_DIRECT = 400;
@@ -145,13 +148,14 @@ public final class RelayLoad {
 
       List<ClusterConfig> ways =
           isRelayed ? joinCoalition() : Collections.nCopies(agents, log.cluster());
-      CountDownLatch joined = new CountDownLatch(agents);
+      // A few at a time: they share one address, whose logins the relay limits.
+      Semaphore joining = new Semaphore(AT_A_TIME);
       for (int agent = 0; agent < agents; agent++) {
         String id = name(agent);
         ClusterConfig way = ways.get(agent);
-        threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joined)));
+        joining.acquire();
+        threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joining)));
       }
-      joined.await();
       reader.followFromStart(Topic.ROUNDS);
       awaitRound(reader, log.serdes(), WARM_UP);
       long begin = System.nanoTime();
@@ -225,7 +229,7 @@ public final class RelayLoad {
     return ways;
   }
 
-  private void takePart(RunDefinition run, String id, ClusterConfig way, CountDownLatch joined) {
+  private void takePart(RunDefinition run, String id, ClusterConfig way, Semaphore joining) {
     float[] delta = run.initialParameters();
     LogSerdes serdes = Log.of(way).serdes();
     try (LogReader reader = new LogReader(way);
@@ -236,7 +240,7 @@ public final class RelayLoad {
       writer.begin();
       writer.sendJoin(serdes, id, Signatures.encode(key.getPublic()), _ -> {});
       writer.commit();
-      joined.countDown();
+      joining.release();
       for (int round = 0; round < run.definition().getRounds(); round++) {
         awaitRound(reader, serdes, round);
         writer.begin();
@@ -245,8 +249,8 @@ public final class RelayLoad {
       }
     } catch (RuntimeException e) {
       if (!Thread.currentThread().isInterrupted()) {
-        failure = e;
-        joined.countDown();
+        failure = Objects.requireNonNullElse(failure, e);
+        joining.release();
       }
     }
   }
