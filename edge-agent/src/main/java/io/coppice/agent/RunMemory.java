@@ -43,17 +43,17 @@ public final class RunMemory {
   }
 
   /**
-   * From now on, collects garbage whenever the heap has grown by a fifth. By itself, the serial
+   * From now on, collects garbage whenever the heap has grown by a tenth. By itself, the serial
    * collector lets old garbage pile up until the heap has its greatest size.
    */
   static void keepHeapNear(long bytes) {
     Runtime java = Runtime.getRuntime();
-    boolean hasGrown = java.totalMemory() > 1.2 * bytes;
+    boolean hasGrown = java.totalMemory() > 1.1 * bytes;
     if (hasGrown) {
       java.gc();
     }
     long next = hasGrown ? Math.max(bytes, java.totalMemory()) : bytes;
-    CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS).execute(() -> keepHeapNear(next));
+    CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS).execute(() -> keepHeapNear(next));
   }
 
   /** What a run needs at its peak, while its network is dense. docs/operations.md has the rule. */
