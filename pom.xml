@@ -90,6 +90,8 @@
     <test.forks>3</test.forks>
     <!-- Most tests are too short for Java's optimising compiler. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
+    <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic. -->
+    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/console/compiler-directives.json"</test.jvm.arithmetic>
   </properties>
 
   <dependencyManagement>
@@ -511,7 +513,8 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.6</version>
         <configuration>
-          <argLine>${test.jvm.args} ${test.jvm.compiler}</argLine>
+          <!-- Every JVM would check the same libraries' bytecode again. -->
+          <argLine>${test.jvm.args} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote ${test.jvm.compiler}</argLine>
           <groups>${tests.run}</groups>
           <excludedGroups>${tests.leave-out}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
@@ -663,11 +666,11 @@
       <properties>
         <tests.run>slow</tests.run>
         <tests.leave-out/>
-        <test.jvm.compiler/>
+        <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
         <test.forks>2</test.forks>
         <spotless.check.skip>true</spotless.check.skip>
         <!-- Otherwise, the order of files decides, and the longest class may come last, in one fork alone. -->
-        <surefire.runOrder>alphabetical</surefire.runOrder>
+        <surefire.runOrder>reversealphabetical</surefire.runOrder>
       </properties>
     </profile>
   </profiles>
