@@ -139,8 +139,8 @@ public final class RelayLoad {
         AggregationBenchmark.define(
             log,
             agents,
-            "model.network=mlp",
-            "model.input=[350, 1, 1]",
+            "model.network=logistic",
+            "model.input=[12500, 1, 1]",
             "model.classes=2",
             "rounds=" + (WARM_UP + ROUNDS + 1));
     try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
