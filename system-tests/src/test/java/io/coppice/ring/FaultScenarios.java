@@ -4,6 +4,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Participation;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
+import io.coppice.testing.ClassArchive;
 import java.nio.file.Path;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.junit.jupiter.api.AfterAll;
@@ -64,6 +65,7 @@ abstract class FaultScenarios {
 
   @AfterEach
   void recover() throws Exception {
+    ClassArchive.write(directory); // by now, every kind of program has done its work
     ring.recover();
   }
 
