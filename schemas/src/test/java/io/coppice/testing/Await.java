@@ -19,7 +19,10 @@ public final class Await {
 
   public static final Duration LIMIT = Duration.ofMinutes(4);
 
-  private static final Duration PAUSE = Duration.ofMillis(40);
+  /** A pause is a tenth of the time waited so far: looking often would slow down a long wait. */
+  private static final long SHORTEST_PAUSE_MILLIS = 40;
+
+  private static final long LONGEST_PAUSE_MILLIS = 250;
 
   private Await() {}
 
@@ -30,14 +33,15 @@ public final class Await {
    * @param lastWords says what everybody did last, in case the condition never holds
    */
   public static void until(String what, BooleanSupplier condition, Supplier<String> lastWords) {
-    long end = System.nanoTime() + LIMIT.toNanos();
+    long start = System.nanoTime();
     while (!condition.getAsBoolean()) {
-      if (System.nanoTime() > end) {
+      long waited = Duration.ofNanos(System.nanoTime() - start).toMillis();
+      if (waited > LIMIT.toMillis()) {
         throw new AssertionError(
             "Waited %d s in vain until %s. The last output was:%n%s"
                 .formatted(LIMIT.toSeconds(), what, lastWords.get()));
       }
-      pause(PAUSE);
+      pause(Duration.ofMillis(Math.clamp(waited / 10, SHORTEST_PAUSE_MILLIS, LONGEST_PAUSE_MILLIS)));
     }
   }
 
