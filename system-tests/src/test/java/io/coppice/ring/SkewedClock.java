@@ -1,5 +1,6 @@
 package io.coppice.ring;
 
+import java.nio.charset.StandardCharsets;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.classfile.ClassFile;
@@ -74,7 +75,7 @@ public final class SkewedClock {
               Class<?> redefined,
               ProtectionDomain domain,
               byte[] bytes) {
-            return isAffected(name) ? skewed(bytes) : null;
+            return isAffected(name) && mayAskForTheTime(bytes) ? skewed(bytes) : null;
           }
         });
   }
@@ -83,6 +84,14 @@ public final class SkewedClock {
     return name != null
         && (name.startsWith("io/coppice/") || name.startsWith("org/apache/kafka/"))
         && !name.startsWith("io/coppice/console/faults/");
+  }
+
+  /** Rewriting every class would take seconds. */
+  private static boolean mayAskForTheTime(byte[] bytes) {
+    String text = new String(bytes, StandardCharsets.ISO_8859_1);
+    return REPLACED.keySet().stream()
+        .map(method -> method.split("[.(]"))
+        .anyMatch(parts -> text.contains(parts[0]) && text.contains(parts[1]));
   }
 
   private static byte[] skewed(byte[] bytes) {
