@@ -30,8 +30,6 @@ import org.apache.kafka.server.common.MetadataVersion;
 final class Brokers implements AutoCloseable {
 
   private static final int HEAP_MEGABYTES = 320;
-  private static final List<String> LOGGING =
-      List.of("-Dlogback.configurationFile=aggregator-logback.xml");
 
   private static final String DIRECT = "DIRECT";
   private static final String CONTROLLER = "CONTROLLER";
@@ -83,7 +81,6 @@ final class Brokers implements AutoCloseable {
     format(node, data);
     return new JavaProcess("broker-" + node, Kafka.class, directory)
         .heap(HEAP_MEGABYTES)
-        .jvm(LOGGING)
         .arguments(List.of(file.toString()));
   }
 
@@ -147,7 +144,8 @@ final class Brokers implements AutoCloseable {
     settings.put("leader.imbalance.check.interval.seconds", "5");
     // Saves work that no test needs.
     settings.put("auto.create.topics.enable", "false");
-    settings.put("num.network.threads", "2");
+    settings.put("metadata.max.idle.interval.ms", "0");
+    settings.put("num.network.threads", "1");
     settings.put("num.io.threads", "3");
     settings.put("background.threads", "2");
     settings.put("num.recovery.threads.per.data.dir", "2");
