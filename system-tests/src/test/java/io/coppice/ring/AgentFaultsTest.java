@@ -34,10 +34,10 @@ import org.junit.jupiter.api.Test;
  */
 class AgentFaultsTest extends FaultScenarios {
 
-  private static final String VICTIM = "agent-2";
+  private static final String VICTIM = "agent-1";
 
-  /** Three agents and that of the test. A round can do without one of them. */
-  private static final Participation THREE_OF_FOUR = new Participation(4, 3, 5_000L, null);
+  /** Two agents and that of the test. A round can do without one of them. */
+  private static final Participation TWO_OF_THREE = new Participation(3, 2, 5_000L, null);
 
   /** Long for a round, but short compared with a clock that is an hour wrong. */
   private static final long TWO_MINUTES = 120_000;
@@ -48,7 +48,7 @@ class AgentFaultsTest extends FaultScenarios {
 
   @Test
   void agentIsKilledDuringATransaction() throws Exception {
-    RunDefinition run = define("agent-killed", 3, ALL_FOUR);
+    RunDefinition run = define("agent-killed", 3, ALL_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       Line.Condition line = holdCommit(ProcessRing.VICTIM, agent);
       List<UpdateShard> lost = writtenByVictim(run, 1);
@@ -92,7 +92,7 @@ class AgentFaultsTest extends FaultScenarios {
       agent.answer(3);
       RunLog log = ring.finish(run);
       assertThat(log.closed())
-          .allMatch(closed -> closed.getContributors().size() == 4 && closed.getVoided() == 0);
+          .allMatch(closed -> closed.getContributors().size() == 3 && closed.getVoided() == 0);
       assertThat(log.updates())
           .extracting(UpdateShard::getSubmission)
           .doesNotContain(lost.getFirst().getSubmission());
@@ -134,7 +134,7 @@ class AgentFaultsTest extends FaultScenarios {
   /** After the fault, rounds close without the victim. After the cure, it takes part again. */
   private void theRunGoesOnWithoutTheVictim(String id, Runnable fault, Runnable cure)
       throws Exception {
-    RunDefinition run = define(id, 8, THREE_OF_FOUR);
+    RunDefinition run = define(id, 8, TWO_OF_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       agent.play(2);
       agent.awaitOthers();
@@ -159,7 +159,7 @@ class AgentFaultsTest extends FaultScenarios {
   @Test
   void pageNamesKilledAndRejectedAgents() throws Exception {
     // Without the victim, no round closes before the test answers.
-    RunDefinition run = define("page", 5, new Participation(4, 3, 5_000L, null));
+    RunDefinition run = define("page", 5, TWO_OF_THREE);
     try (LiveLog page = new LiveLog(ring.kafka());
         HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       agent.answer();
@@ -198,19 +198,19 @@ class AgentFaultsTest extends FaultScenarios {
 
   @Test
   void agentsClockIsAnHourWrong() throws Exception {
-    RunDefinition run = define("clock-skewed", 3, new Participation(5, 3, TWO_MINUTES, null));
-    ring.startGuest(run, 3, SkewedClock.argument(directory, Duration.ofHours(1)));
-    ring.startGuest(run, 4, SkewedClock.argument(directory, Duration.ofHours(-1)));
+    RunDefinition run = define("clock-skewed", 3, new Participation(4, 3, TWO_MINUTES, null));
+    ring.startGuest(run, 2, SkewedClock.argument(directory, Duration.ofHours(1)));
+    ring.startGuest(run, 3, SkewedClock.argument(directory, Duration.ofHours(-1)));
 
     RunLog log = ring.finish(run);
     assertThat(errorOfClock(log, "agent-0").abs()).isLessThan(Duration.ofMinutes(5));
-    assertThat(errorOfClock(log, "agent-3"))
+    assertThat(errorOfClock(log, "agent-2"))
         .isBetween(Duration.ofMinutes(55), Duration.ofMinutes(65));
-    assertThat(errorOfClock(log, "agent-4"))
+    assertThat(errorOfClock(log, "agent-3"))
         .isBetween(Duration.ofMinutes(-65), Duration.ofMinutes(-55));
     assertThat(log.closed())
         .allMatch(closed -> closed.getReason() == CloseReason.ALL_REPORTED)
-        .allMatch(closed -> closed.getContributors().size() == 5);
+        .allMatch(closed -> closed.getContributors().size() == 4);
     assertThat(log.events(UpdateRejected.class)).isEmpty();
   }
 
@@ -230,7 +230,7 @@ class AgentFaultsTest extends FaultScenarios {
   void someUpdatesAreInvalid() throws Exception {
     // Even pruned, an update must have four shards to spoil.
     RunDefinition run =
-        ring.define(TestRuns.small("bad-updates", 10, ALL_FOUR).setShardValues(10_000).build());
+        ring.define(TestRuns.tiny("bad-updates", 8, ALL_THREE).setShardValues(600).build());
     try (Saboteur saboteur = new Saboteur(ring, run)) {
       ring.await(
           run,

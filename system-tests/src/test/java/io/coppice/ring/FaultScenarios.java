@@ -26,8 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 abstract class FaultScenarios {
 
-  /** The three agents and that of the test, so that no round closes before the test says so. */
-  static final Participation ALL_FOUR = new Participation(4, 4, Definitions.NO_DEADLINE, null);
+  /** The two agents and that of the test, so that no round closes before the test says so. */
+  static final Participation ALL_THREE = new Participation(3, 3, Definitions.NO_DEADLINE, null);
 
   /** The test's own agent in private runs. */
   static final String PRIVATE_AGENT = "handmade";
@@ -81,17 +81,16 @@ abstract class FaultScenarios {
   }
 
   /**
-   * Defines a private run with the three agents and that of the test. All must answer, so no round
+   * Defines a private run with the two agents and that of the test. All must answer, so no round
    * closes before the test says so.
    */
   RunDefinition definePrivate(String id, int rounds, Partners partners) throws Exception {
     return ring.define(
         ring.makePrivate(
-            TestRuns.tiny(id, rounds, ALL_FOUR),
+            TestRuns.tiny(id, rounds, ALL_THREE),
             partners,
             "agent-0",
             "agent-1",
-            "agent-2",
             PRIVATE_AGENT));
   }
 

@@ -38,7 +38,6 @@ class OnlyBrokerFaultsTest {
     String port = String.valueOf(new FreePorts().next());
     try (JavaProcess broker = new JavaProcess("broker", EmbeddedBroker.class, directory)) {
       broker
-          .jvm(List.of("-Dlogback.configurationFile=aggregator-logback.xml"))
           .arguments(List.of(directory.resolve("log").toString(), port))
           .start()
           .awaitLine("bootstrap=");
@@ -59,9 +58,9 @@ class OnlyBrokerFaultsTest {
   }
 
   private static void killAndStart(JavaProcess broker, LocalRing ring) throws Exception {
-    Participation everybody = new Participation(4, 4, Definitions.NO_DEADLINE, null);
+    Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
     RunDefinition run = ring.define(TestRuns.tiny("only-broker", 2 * KILLS + 2, everybody).build());
-    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
+    for (String agent : List.of("agent-0", "agent-1")) {
       ring.startAgent(run, agent);
     }
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
@@ -72,7 +71,7 @@ class OnlyBrokerFaultsTest {
         broker.start();
       }
       RunLog log = agent.finish();
-      assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 4);
+      assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
     }
   }
 }

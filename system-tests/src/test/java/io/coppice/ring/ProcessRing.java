@@ -52,10 +52,10 @@ final class ProcessRing extends Ring {
   private static final int TRAINING_IMAGES = 300;
   private static final int TEST_IMAGES = 20;
 
-  private static final int AGENTS = 3;
+  private static final int AGENTS = 2;
 
-  /** The data is divided among the three permanent agents and two guests. */
-  private static final int SHARES = 5;
+  /** The data is divided among the two permanent agents and two guests. */
+  private static final int SHARES = AGENTS + 2;
 
   private final Path directory;
   private final Brokers brokers;
@@ -71,7 +71,7 @@ final class ProcessRing extends Ring {
   private EmbeddedRegistry registry;
 
   /**
-   * Starts a ring with three agents, which take part in every run. Waits until the services share
+   * Starts a ring with two agents, which take part in every run. Waits until the services share
    * the work.
    *
    * @param brokerCount 1 to 3
@@ -178,7 +178,7 @@ final class ProcessRing extends Ring {
   /**
    * Starts one more agent for a single run.
    *
-   * @param number its share of the data, 3 or 4
+   * @param number its share of the data, 2 or 3
    * @param jvmArgument an additional argument of its JVM
    */
   void startGuest(RunDefinition run, int number, String jvmArgument) {

@@ -62,7 +62,7 @@ class ServiceFaultsTest extends FaultScenarios {
       agent.answer(2);
       assertThat(ring.finish(run).closed())
           .hasSize(3)
-          .allMatch(closed -> closed.getContributors().size() == 4 && closed.getVoided() == 0);
+          .allMatch(closed -> closed.getContributors().size() == 3 && closed.getVoided() == 0);
     }
   }
 
@@ -70,7 +70,7 @@ class ServiceFaultsTest extends FaultScenarios {
   void pruningServiceIsKilledDuringADecision() throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.tiny("pruning-killed", 5, ALL_FOUR)
+            TestRuns.tiny("pruning-killed", 5, ALL_THREE)
                 .setCheckpointEvery(100) // so the service writes nothing but decisions
                 .build());
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
@@ -98,7 +98,7 @@ class ServiceFaultsTest extends FaultScenarios {
   /** The restarts are those of an upgrade. They hit the instances that work for the run. */
   @Test
   void brokerIsKilledAndServicesAreRestartedOneByOne() throws Exception {
-    RunDefinition run = define("rolling", 5, ALL_FOUR);
+    RunDefinition run = define("rolling", 5, ALL_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       agent.play(1);
       agent.awaitOthers();
@@ -115,7 +115,7 @@ class ServiceFaultsTest extends FaultScenarios {
       restart(ring.keeperOf(run));
       restart(ring.victim());
       restart(ring.brokers().node(ring.leaderOf(run)));
-      assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 4);
+      assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 3);
     }
   }
 
