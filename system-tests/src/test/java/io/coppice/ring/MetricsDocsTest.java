@@ -48,9 +48,9 @@ class MetricsDocsTest {
     Dataset test = SharedRing.first(50, Split.TEST);
     try (LocalRing ring = new LocalRing(train, test, streams)) {
       Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-      TrainingRun federated = TestRuns.measured("federated", 3, both);
+      TrainingRun federated = measured("federated", 3, both);
       federated.setEvaluation(new Evaluation(1, EvaluationMode.FEDERATED, 0));
-      RunDefinition central = ring.define(TestRuns.measured("central", 5, both));
+      RunDefinition central = ring.define(measured("central", 5, both));
       writeGarbage(ring, central);
       ring.startAgent(central, "agent-0");
       ring.await(central, "an agent", l -> has(l, AgentAccepted.class));
@@ -78,6 +78,12 @@ class MetricsDocsTest {
         assertThat(MetricTable.docs()).contains(table);
       }
     }
+  }
+
+  private static TrainingRun measured(String id, int rounds, Participation participation) {
+    TrainingRun.Builder run = TestRuns.tiny(id, rounds, participation);
+    run.getCost().setFleetQuantile(1.0);
+    return run.build();
   }
 
   private static boolean has(RunLog log, Class<?> event) {
