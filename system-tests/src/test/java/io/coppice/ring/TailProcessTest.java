@@ -9,6 +9,7 @@ import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.testing.JavaProcess;
+import org.junit.jupiter.api.TestInstance;
 import java.io.BufferedReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -22,14 +23,15 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code coppice tail} as a process on a log that grows. */
 @Tag("slow")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class TailProcessTest {
 
   private static final int SIGTERM_EXIT = 128 + 15;
@@ -46,14 +48,14 @@ class TailProcessTest {
   private final ScheduledExecutorService writer = Executors.newSingleThreadScheduledExecutor();
   private int round;
 
-  @BeforeEach
+  @BeforeAll
   void keepWriting() {
     write(); // round 0 is there when the command starts
     producer.flush();
     writer.scheduleAtFixedRate(this::write, WRITE_MILLIS, WRITE_MILLIS, TimeUnit.MILLISECONDS);
   }
 
-  @AfterEach
+  @AfterAll
   void stop() {
     writer.shutdownNow();
     producer.close();
