@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
-import org.apache.kafka.clients.consumer.OffsetAndTimestamp;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
@@ -43,6 +42,8 @@ final class KafkaSource implements RecordSource {
     Map<String, Object> settings = cluster.reader();
     settings.put("max.partition.fetch.bytes", FETCH_BYTES);
     settings.put("fetch.max.bytes", FETCH_BYTES);
+    settings.putIfAbsent("metric.reporters", ""); // they double the cost of a short-lived reader
+    settings.putIfAbsent("enable.metrics.push", false);
     this.consumer =
         new KafkaConsumer<>(settings, new StringDeserializer(), new ByteArrayDeserializer());
   }
@@ -83,9 +84,8 @@ final class KafkaSource implements RecordSource {
     partitions.forEach(partition -> times.put(partition, since));
     Map<TopicPartition, Long> offsets = new HashMap<>();
     for (var found : consumer.offsetsForTimes(times).entrySet()) {
-      OffsetAndTimestamp first = found.getValue();
-      if (first != null) {
-        offsets.put(found.getKey(), first.offset());
+      if (found.getValue() != null) {
+        offsets.put(found.getKey(), found.getValue().offset());
       }
     }
     return offsets;
