@@ -2,8 +2,8 @@ package io.coppice.learning.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 import static org.assertj.core.api.Assertions.tuple;
-import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.learning.kernels.GradientTarget;
 import io.coppice.learning.kernels.Kernels;
@@ -327,6 +327,7 @@ class NetworkTest {
     ReferenceNetwork reference = new ReferenceNetwork(stack, used);
     double[] logits = reference.forward(doubles(images));
     double[] gradient = reference.backward(doubles(logitGradient));
+    double[] inferred = new ReferenceNetwork(stack, used).infer(doubles(images));
     double[] expectedSquares = Arrays.stream(gradient).map(g -> 2 * g * g).toArray();
     double[] expectedSums = Arrays.stream(gradient).map(g -> 4 * g).toArray();
     double[] activeSquares = expectedSquares.clone();
@@ -394,8 +395,7 @@ class NetworkTest {
           float[] actual = new float[logits.length];
           network.load(parameters, mask);
           network.forward(images, actual);
-          assertClose(
-              by + ", inference", actual, new ReferenceNetwork(stack, used).infer(doubles(images)));
+          assertClose(by + ", inference", actual, inferred);
         }
       }
     }
@@ -588,10 +588,11 @@ class NetworkTest {
   /** Compares with a tolerance of 2e-5 of the largest value. */
   private static void assertClose(String what, float[] actual, double[] expected) {
     double scale = Arrays.stream(expected).map(Math::abs).max().orElse(0);
+    double tolerance = 2e-5 * scale + 1e-30;
     for (int i = 0; i < expected.length; i++) {
-      assertThat((double) actual[i])
-          .as("%s, value %d", what, i)
-          .isCloseTo(expected[i], within(2e-5 * scale + 1e-30));
+      if (!(Math.abs(actual[i] - expected[i]) <= tolerance)) {
+        fail("%s, value %d is %s, not %s", what, i, actual[i], expected[i]);
+      }
     }
   }
 }

@@ -96,7 +96,7 @@ class CompactModelTest {
     assertThat(distance(logits(compact), expected)).isLessThan(1e-5);
     boolean canShrink = units.groups().stream().anyMatch(group -> !group.fixed());
     assertThat(compact.parameters().length < model.parameters().length).isEqualTo(canShrink);
-    assertGrowsAgain(model, canShrink);
+    assertGrowsAgain(model, expected, canShrink);
 
     Path file = temporary.resolve("compact.onnx");
     OnnxFile.write(compact, "1", file);
@@ -109,7 +109,7 @@ class CompactModelTest {
     assertThat(distance(logits(OnnxFile.read(file)), expected)).isLessThan(0.02);
   }
 
-  private static void assertGrowsAgain(TrainedModel model, boolean wasCut) {
+  private static void assertGrowsAgain(TrainedModel model, float[] expected, boolean wasCut) {
     Architecture network = model.architecture();
     float[] marked = Growth.marked(model.parameters(), model.mask());
     float[] grown = Growth.withUnits(marked, network, 1);
@@ -117,12 +117,12 @@ class CompactModelTest {
             Mask.ofNonZero(model.layout(), grown).kept()
                 > Mask.ofNonZero(model.layout(), marked).kept())
         .isEqualTo(wasCut);
-    assertThat(logits(with(grown, network, model, model.mask()))).isEqualTo(logits(model));
+    assertThat(logits(with(grown, network, model, model.mask()))).isEqualTo(expected);
     if (network.onnx() != null && model.layout().tensors().getLast().shape().getFirst() > 1) {
       Architecture wider = OnnxNetwork.of(network.onnx()).withClasses(network.classes() + 2);
       float[] more = Growth.withClasses(marked, model.layout(), wider.layout());
       float[] answers = logits(with(more, wider, model, Mask.full(wider.layout())));
-      assertThat(distance(answers, Arrays.copyOf(logits(model), wider.classes()))).isLessThan(1e-5);
+      assertThat(distance(answers, Arrays.copyOf(expected, wider.classes()))).isLessThan(1e-5);
     }
   }
 

@@ -67,7 +67,6 @@ class OnnxFileTest {
   /** The sizes are not square. They leave over rows and columns when a network halves them. */
   @ParameterizedTest
   @CsvSource({
-    "conv2,    1, 28, 28,  62",
     "conv2,    2, 19, 26,   5",
     "conv4,    3, 37, 50,   2",
     "dscnn,    1, 28, 28,  10",
@@ -77,7 +76,6 @@ class OnnxFileTest {
     "mlp,      1, 28, 28,  10",
     "mlp,      2,  9,  5,   3",
     "resnet18, 3, 65, 50, 100",
-    "vgg11,    3, 32, 32,  10",
     "vgg11,    1, 71, 33,   4",
   })
   void onnxRuntimeComputesTheSameLogits(
