@@ -64,32 +64,27 @@ class EmbeddedBrokerTest {
   }
 
   @Test
-  void keepsAcknowledgedRecordsWhenItsProcessIsKilled() throws Exception {
+  void keepsAcknowledgedRecordsAndAbortsTransactionsWhenItsProcessIsKilled() throws Exception {
     try (JavaProcess killed = process()) {
       String bootstrap = bootstrapOf(killed);
+      assertIsInUse(temp);
       TestLog.create(bootstrap, topic());
       TestLog.write(bootstrap, "texts", List.of("oak", "hazel"));
+      TestLog.leaveOpen(bootstrap, "texts", "never committed", Duration.ofMillis(500));
     }
+
+    Thread.sleep(500); // The transaction has timed out before the broker is back.
     try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
       TestLog.write(broker.bootstrap(), "texts", List.of("ash"));
-      assertThat(TestLog.read(broker.bootstrap(), "texts")).containsExactly("oak", "hazel", "ash");
+      assertThat(TestLog.awaitCommitted(broker.bootstrap(), "texts", 3, Duration.ofSeconds(30)))
+          .containsExactly("oak", "hazel", "ash");
     }
   }
 
-  @Test
-  @Tag("slow")
-  void abortsTransactionsAfterItsProcessWasKilled() throws Exception {
-    try (JavaProcess killed = process()) {
-      String bootstrap = bootstrapOf(killed);
-      TestLog.create(bootstrap, topic());
-      TestLog.leaveOpen(bootstrap, "texts", "never committed", Duration.ofMillis(500));
-    }
-    Thread.sleep(500); // The transaction has timed out before the broker is back.
-    try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
-      TestLog.write(broker.bootstrap(), "texts", List.of("oak"));
-      assertThat(TestLog.awaitCommitted(broker.bootstrap(), "texts", 1, Duration.ofSeconds(30)))
-          .containsExactly("oak");
-    }
+  private static void assertIsInUse(Path directory) {
+    assertThatThrownBy(() -> EmbeddedBroker.start(directory, 0))
+        .isInstanceOf(EmbeddedClusterException.class)
+        .hasMessageContaining("in use by another broker");
   }
 
   @Test
@@ -136,9 +131,12 @@ class EmbeddedBrokerTest {
   }
 
   @Test
-  void closingLeavesNoThreads() throws InterruptedException {
+  void survivesARivalAndLeavesNoThreads() throws InterruptedException {
     Set<Thread> before = userThreads();
-    EmbeddedBroker.start(temp, 0).close();
+    try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
+      assertIsInUse(temp);
+      assertThat(TestLog.topics(broker.bootstrap())).isEmpty();
+    }
     assertEndsWith(before);
   }
 
@@ -152,30 +150,8 @@ class EmbeddedBrokerTest {
   }
 
   @Test
-  void rejectsADirectoryThatThisProcessUses() {
-    try (EmbeddedBroker broker = EmbeddedBroker.start(temp, 0)) {
-      assertThatThrownBy(() -> EmbeddedBroker.start(temp, 0))
-          .isInstanceOf(EmbeddedClusterException.class)
-          .hasMessageContaining("in use by another broker");
-      assertThat(TestLog.topics(broker.bootstrap())).isEmpty();
-    }
-  }
-
-  @Test
-  @Tag("slow")
-  void rejectsADirectoryThatAnotherProcessUses() throws Exception {
-    try (JavaProcess other = process()) {
-      String bootstrap = bootstrapOf(other);
-      assertThatThrownBy(() -> EmbeddedBroker.start(temp, 0))
-          .isInstanceOf(EmbeddedClusterException.class)
-          .hasMessageContaining("in use by another broker");
-      assertThat(TestLog.topics(bootstrap)).isEmpty();
-    }
-  }
-
-  @Test
   void rejectsTheDataOfANewerKafka() throws Exception {
-    EmbeddedBroker.start(temp, 0).close();
+    BrokerDirectory.open(temp).close();
     new BootstrapDirectory(temp.toString())
         .writeBinaryFile(
             BootstrapMetadata.fromVersion(MetadataVersion.latestTesting(), "a newer Kafka"));
@@ -187,7 +163,7 @@ class EmbeddedBrokerTest {
 
   @Test
   void rejectsADamagedDirectory() throws IOException {
-    EmbeddedBroker.start(temp, 0).close();
+    BrokerDirectory.open(temp).close();
     Files.writeString(temp.resolve("meta.properties"), "version=1\nnode.id=7\ncluster.id=x\n");
     assertThatThrownBy(() -> EmbeddedBroker.start(temp, 0))
         .isInstanceOf(EmbeddedClusterException.class)
