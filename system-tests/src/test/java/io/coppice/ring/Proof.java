@@ -32,7 +32,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
-import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -173,8 +172,7 @@ final class Proof {
         .containsExactlyInAnyOrderElementsOf(contributors.keySet());
 
     double[] sum = new double[aggregate.getValueCount()];
-    BigInteger[] numbers = new BigInteger[sum.length];
-    Arrays.fill(numbers, BigInteger.ZERO);
+    long[] numbers = new long[sum.length];
     for (Contribution contribution : aggregate.getContributions()) {
       UpdateShard update =
           updates.get(new LogPosition(Topic.UPDATES, partition, contribution.getOffset()));
@@ -212,26 +210,28 @@ final class Proof {
     assertThat(aggregate.getDigest()).isEqualTo(ContentDigest.of(aggregate));
   }
 
-  private static void add(UpdateShard update, BigInteger[] sum) {
+  private static void add(UpdateShard update, long[] sum) {
     boolean delta = update.getKind() == ShardKind.DELTA;
     assertThat(update.getEncoding()).isEqualTo(delta ? TensorEncoding.INT32 : TensorEncoding.INT64);
     ByteBuffer values = update.getValues().duplicate().order(ByteOrder.LITTLE_ENDIAN);
     for (int i = 0; i < sum.length; i++) {
-      sum[i] = sum[i].add(BigInteger.valueOf(delta ? values.getInt() : values.getLong()));
+      sum[i] += delta ? values.getInt() : values.getLong();
     }
     assertThat(values.hasRemaining()).isFalse();
   }
 
   /** Takes the sums modulo 2^32 or 2^64. All are in range, unless a test spoils an update. */
-  private static float[] unblinded(BigInteger[] numbers, boolean delta, RoundClosed round) {
+  private static float[] unblinded(long[] numbers, boolean delta, RoundClosed round) {
     double unit = delta ? round.getUnit() : Math.pow(2, -32);
     int divisor = delta ? round.getContributors().size() : 1;
     float[] result = new float[numbers.length];
+    long largest = 0;
     for (int i = 0; i < result.length; i++) {
-      long number = delta ? numbers[i].intValue() : numbers[i].longValue();
-      assertThat(Math.abs(number)).isLessThanOrEqualTo(delta ? 1L << 30 : 1L << 62);
+      long number = delta ? (int) numbers[i] : numbers[i];
+      largest = Math.max(largest, Math.abs(number));
       result[i] = (float) (number * unit / divisor);
     }
+    assertThat(largest).isLessThanOrEqualTo(delta ? 1L << 30 : 1L << 62);
     return result;
   }
 
@@ -307,15 +307,22 @@ final class Proof {
   private float[] step(float[] mean, Mask mask, float[][] moments) {
     double rate = run.definition().getTraining().getServerLearningRate();
     float[] step = new float[mean.length];
+    BitSet statistics = new BitSet();
+    run.layout().tensors().stream()
+        .filter(tensor -> !tensor.role().learned())
+        .forEach(tensor -> statistics.set(tensor.offset(), tensor.end()));
+    int shardValues = run.definition().getShardValues();
+    boolean isVoid = false;
     int next = 0;
     for (int i : activeIndexes(mask)) {
-      int from = next / run.definition().getShardValues() * run.definition().getShardValues();
-      int to = Math.min(from + run.definition().getShardValues(), mean.length);
-      boolean isVoid = IntStream.range(from, to).allMatch(v -> mean[v] == 0);
+      if (next % shardValues == 0) {
+        int end = Math.min(next + shardValues, mean.length);
+        isVoid = IntStream.range(next, end).allMatch(v -> mean[v] == 0);
+      }
       double delta = mean[next];
       if (moments.length == 0) {
         step[next] = (float) (rate * delta);
-      } else if (!isVoid && isStatistic(i)) {
+      } else if (!isVoid && statistics.get(i)) {
         step[next] = mean[next];
       } else if (!isVoid && moments.length == 1) {
         moments[0][i] = (float) (0.9 * moments[0][i] + delta);
@@ -333,12 +340,6 @@ final class Proof {
   private int[] activeIndexes(Mask mask) {
     float[] factors = mask.factors();
     return IntStream.range(0, factors.length).filter(i -> factors[i] == 1).toArray();
-  }
-
-  private boolean isStatistic(int parameter) {
-    return run.layout().tensors().stream()
-        .filter(tensor -> tensor.offset() <= parameter && parameter < tensor.end())
-        .noneMatch(tensor -> tensor.role().learned());
   }
 
   private static float[] joined(float[] parameters, float[][] moments) {
