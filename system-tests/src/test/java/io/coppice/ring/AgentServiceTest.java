@@ -12,7 +12,6 @@ import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.EdgeAgent.Phase;
 import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
-import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.Participation;
@@ -22,7 +21,6 @@ import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,10 +29,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** An agent outlives its runs, and may have several at once. */
 @Tag("slow")
+@ExtendWith(SharedRing.class)
 class AgentServiceTest {
 
   private static final String AGENT = "agent-0";
@@ -44,15 +43,13 @@ class AgentServiceTest {
   private LocalRing ring;
 
   @BeforeEach
-  void start(@TempDir Path directory) throws Exception {
-    ring =
-        new LocalRing(
-            SharedRing.first(60, Split.TRAIN), SharedRing.first(20, Split.TEST), directory);
+  void open(LocalRing shared) {
+    ring = shared;
   }
 
   @AfterEach
-  void stop() {
-    ring.close();
+  void tidyUp() throws InterruptedException {
+    ring.tidyUp();
   }
 
   @Test
@@ -93,15 +90,15 @@ class AgentServiceTest {
 
   @Test
   void agentTakesPartInSeveralNamedRuns() throws Exception {
-    RunDefinition first = define("first");
+    RunDefinition first = define("named-1");
     define("not-asked-for");
-    try (AgentService agent = agent(List.of("first", "second"))) {
+    try (AgentService agent = agent(List.of("named-1", "named-2"))) {
       agent.start();
-      RunDefinition second = define("second");
+      RunDefinition second = define("named-2");
       ring.await(first, "the first run's end", RunLog::isComplete);
       ring.await(second, "the second run's end", RunLog::isComplete);
-      await(agent, Map.of("first", Phase.FINISHED, "second", Phase.FINISHED));
-      assertThat(meters.get("coppice.agent.round.submitted").tag("run", "first").gauge().value())
+      await(agent, Map.of("named-1", Phase.FINISHED, "named-2", Phase.FINISHED));
+      assertThat(meters.get("coppice.agent.round.submitted").tag("run", "named-1").gauge().value())
           .isEqualTo(1);
     }
     refusesWhatItMisreads(define("newer"));
@@ -131,24 +128,24 @@ class AgentServiceTest {
 
   @Test
   void runThatDoesNotFitWaitsUntilAnotherEnds() throws Exception {
-    RunDefinition stuck =
+    RunDefinition holding =
         ring.define(
-            TestRuns.tiny("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("holding", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
-    long need = RunMemory.megabytes(stuck);
+    long need = RunMemory.megabytes(holding);
     SharedDevice small = new SharedDevice(1, () -> (2 * need - 1) << 20);
     try (AgentService agent = agent(List.of(), small)) {
       agent.start();
-      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
-      define("second");
-      await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "second", Phase.REFUSED));
+      await(agent, Map.of("holding", Phase.WAITING_FOR_ROUND));
+      define("queued");
+      await(agent, Map.of("holding", Phase.WAITING_FOR_ROUND, "queued", Phase.REFUSED));
       assertThat(agent.faults())
           .singleElement()
           .asString()
-          .startsWith("Run second needs about " + need + " MB")
+          .startsWith("Run queued needs about " + need + " MB")
           .contains("other runs take " + need + " MB", "-Xmx");
-      ring.kafka().command(stuck.id(), RunAction.FINISH, "", "");
-      await(agent, Map.of("stuck", Phase.FINISHED, "second", Phase.FINISHED));
+      ring.kafka().command(holding.id(), RunAction.FINISH, "", "");
+      await(agent, Map.of("holding", Phase.FINISHED, "queued", Phase.FINISHED));
       assertThat(agent.faults()).isEmpty();
       assertThat(small.memory().open()).isEmpty();
     }

@@ -3,7 +3,6 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
@@ -15,35 +14,27 @@ import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TopicCatalogue.Sizing;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Writes commands to logs, including logs from before there were commands. */
+@ExtendWith(SharedRing.class)
 class CommandsTest {
 
-  private static final Sizing SIZING = new Sizing(2, 3, Optional.empty());
-
-  private static EmbeddedCluster embedded;
   private static Log kafka;
 
-  @TempDir Path directory;
-
   @BeforeAll
-  static void start() {
-    embedded = EmbeddedCluster.startTemporary(SIZING);
-    kafka = Log.of(embedded.config());
+  static void open(LocalRing ring) {
+    kafka = ring.kafka();
   }
 
   @AfterAll
-  static void stop() {
-    embedded.close();
+  static void tidyUp(LocalRing ring) throws InterruptedException {
+    ring.tidyUp();
   }
 
   @Test

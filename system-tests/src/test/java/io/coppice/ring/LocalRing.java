@@ -15,9 +15,12 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.data.Dataset;
 import io.coppice.pruning.PruningService;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Consent;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
@@ -278,6 +281,27 @@ final class LocalRing extends Ring {
   Dataset share(String id) {
     int first = Character.digit(id.charAt(id.length() - 1), 10);
     return train.subset(IntStream.iterate(first, i -> i < train.size(), i -> i + 10).toArray());
+  }
+
+  /** Stops all agents and keepers, and finishes their runs. The next test finds an idle ring. */
+  void tidyUp() throws InterruptedException {
+    started.forEach(AgentRunner::stop);
+    started.forEach(AgentRunner::close);
+    started.clear();
+    agents.clear();
+    stopKeepers();
+    // The aggregator refuses commands for a run that it has not accepted yet.
+    await(
+        "all runs are accepted", () -> unfinished().noneMatch(run -> run.phase() == Phase.DEFINED));
+    for (RunState state : unfinished().toList()) {
+      kafka.command(state.run().id(), RunAction.FINISH, "", "");
+    }
+    await("all runs are over", () -> unfinished().findAny().isEmpty());
+    closeLogs();
+  }
+
+  private Stream<RunState> unfinished() {
+    return kafka.states(kafka.runs()).stream().filter(state -> !state.isOver());
   }
 
   @Override

@@ -12,7 +12,8 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
  * Gives all tests the same ring. It starts with the first test that needs it and ends after the
- * last test. A test that stops a part of it must start that part again.
+ * last test. A test that stops a part of it must start that part again. One that leaves runs
+ * unfinished calls {@link LocalRing#tidyUp}.
  */
 final class SharedRing implements ParameterResolver {
 
