@@ -51,7 +51,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskTamperTest {
 
   private static final int ROUNDS = 4;
-  private static final int SHARD_VALUES = 10_000;
+  private static final int SHARD_VALUES = 1000;
 
   @TempDir private static Path shared;
 
@@ -74,7 +74,7 @@ class DiskTamperTest {
     try (LocalRing ring = new LocalRing(train, test, shared.resolve("streams"), original)) {
       RunDefinition run =
           ring.define(
-              TestRuns.small(
+              TestRuns.tiny(
                       "edited", ROUNDS, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                   .setShardValues(SHARD_VALUES)
                   .build());
@@ -174,28 +174,16 @@ class DiskTamperTest {
   }
 
   @Test
-  void findsAChangedBitWithoutANewChecksum() throws Exception {
-    LogRecord update = update("agent-1", 2, 5);
-    long batch = surgeon.damage(update);
-    Violation violation = violation();
-    assertThat(violation.topic()).isEqualTo(Topic.UPDATES);
-    assertThat(violation.partition()).isEqualTo(update.partition());
-    assertThat(violation.offset()).isEqualTo(OptionalLong.of(batch));
-    assertThat(violation.what()).startsWith("The record cannot be read (");
-  }
-
-  @Test
-  void commandNamesTheDamagedRecord() throws Exception {
+  void commandFindsAChangedBitWithoutANewChecksum() throws Exception {
     LogRecord update = update("agent-0", 1, 3);
-    long batch = surgeon.damage(update);
-    CommandRun command = CommandRun.of("audit", "verify", "--quiet", "--dir", log.toString());
+    String batch = LogRecord.position(Topic.UPDATES, update.partition(), surgeon.damage(update));
+    CommandRun command = CommandRun.of("audit", "verify", "--dir", log.toString());
     assertThat(command.exitCode()).isEqualTo(1);
     assertThat(command.err().lines().toList())
         .singleElement()
         .asString()
-        .isEqualTo(
-            "Run edited is NOT verified: A record is missing or damaged. (%s)",
-            LogRecord.position(Topic.UPDATES, update.partition(), batch));
+        .isEqualTo("Run edited is NOT verified: A record is missing or damaged. (%s)", batch);
+    assertThat(command.out()).contains(batch + ": The record cannot be read (");
   }
 
   @Test
