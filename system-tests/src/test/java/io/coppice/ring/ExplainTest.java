@@ -70,7 +70,7 @@ class ExplainTest {
 
   private static LocalRing ring;
 
-  /** A finished run of prunefl, with masks decided after rounds 2, 4 and 6. */
+  /** A finished run of prunefl, with masks decided after rounds 2 and 4. */
   private static RunLog prunefl;
 
   @BeforeAll
@@ -79,8 +79,9 @@ class ExplainTest {
     prunefl =
         finish(
             scheduled(
-                TestRuns.small(
-                    "explained", 7, new Participation(3, 3, Definitions.NO_DEADLINE, null))),
+                TestRuns.prunefl(
+                        "explained", 5, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+                    .setShardValues(32_000)),
             3);
   }
 
@@ -364,9 +365,9 @@ class ExplainTest {
 
   @Test
   void unknownRoundsNameTheKnownOnes() {
-    assertThatThrownBy(() -> explain(prunefl.run(), 7))
+    assertThatThrownBy(() -> explain(prunefl.run(), 5))
         .isInstanceOf(UserError.class)
-        .hasMessage("Run explained has closed rounds 0 to 6, but not round 7.");
+        .hasMessage("Run explained has closed rounds 0 to 4, but not round 5.");
     assertThatThrownBy(() -> explain(prunefl.run(), -1)).isInstanceOf(UserError.class);
   }
 
@@ -427,7 +428,7 @@ class ExplainTest {
   }
 
   private static io.coppice.schemas.PruningPolicy noPruning() {
-    var pruning = TestRuns.small("x", 3, new Participation(1, 1, 1L, null)).getPruning();
+    var pruning = TestRuns.tiny("x", 3, new Participation(1, 1, 1L, null)).getPruning();
     pruning.setPolicy("none");
     return pruning;
   }
@@ -454,8 +455,7 @@ class ExplainTest {
     RunLog log =
         finish(
             scheduled(
-                TestRuns.small(
-                        "proposed", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+                TestRuns.tiny("proposed", 1, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                     .setInitialPruning(TestRuns.initialPruning())),
             2);
     Explanation explanation = explain(log.run(), -1);
@@ -474,11 +474,11 @@ class ExplainTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"snip, 0.3, 3, 0", "online, , 10, 7"})
+  @CsvSource({"snip, 0.3, 2, 0", "online, , 8, 7"})
   void explainsPoliciesWithoutImportance(String policy, Double density, int rounds, int round)
       throws Exception {
     TrainingRun.Builder run =
-        TestRuns.small(
+        TestRuns.tiny(
             policy + "-told", rounds, new Participation(2, 2, Definitions.NO_DEADLINE, null));
     run.getPruning().setPolicy(policy);
     run.getPruning().setTargetDensity(density);

@@ -53,7 +53,7 @@ class ImportanceRoundsTest {
   private static RunLog finished(LocalRing ring, String id, ImportanceRounds importance)
       throws InterruptedException {
     TrainingRun.Builder run =
-        TestRuns.prunefl(id, UPLOAD + 1, new Participation(1, 1, Definitions.NO_DEADLINE, null));
+        TestRuns.tiny(id, UPLOAD + 1, new Participation(1, 1, Definitions.NO_DEADLINE, null));
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // as expected() adds the updates
     run.getTraining().setServerLearningRate(1);
     run.setPruning(PruningPolicy.newBuilder(run.getPruning()).setImportance(importance).build());

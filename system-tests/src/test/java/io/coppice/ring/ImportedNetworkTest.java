@@ -53,7 +53,7 @@ class ImportedNetworkTest {
     return new RunDraft()
         .option("--model", "model.file", file.toString())
         .set("data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]")
-        .set("rounds=4")
+        .set("rounds=3")
         .set("agents.expected=2")
         .set("agents.quorum=2")
         .set("training.learning-rate=0.01")

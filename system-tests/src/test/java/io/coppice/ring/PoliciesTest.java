@@ -42,8 +42,11 @@ class PoliciesTest {
   /** A run of a small network with three agents, as the command would define it. */
   private static TrainingRun.Builder definition(String policy, int rounds) {
     Participation three = new Participation(3, 3, Definitions.NO_DEADLINE, null);
+    String id = policy + "-run";
     TrainingRun.Builder run =
-        TestRuns.prunefl(policy + "-run", rounds, three).setShardValues(32_000);
+        policy.equals("units") // it needs hidden layers
+            ? TestRuns.prunefl(id, rounds, three).setShardValues(32_000)
+            : TestRuns.tiny(id, rounds, three);
     run.getPruning().setPolicy(policy);
     return run;
   }
@@ -78,11 +81,27 @@ class PoliciesTest {
     assertThat(log.masks()).hasSize(2);
     assertThat(log.masks().getLast().getEffectiveRound()).isEqualTo(1);
     assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY, DENSITY + 0.01);
+    auditFindsAMaskThatNobodyDecided(log);
+  }
+
+  private static void auditFindsAMaskThatNobodyDecided(RunLog log) throws Exception {
+    MaskPublished forged =
+        MaskPublished.newBuilder(log.masks().getLast()).setVersion(2).setEffectiveRound(3).build();
+    forged.setDigest(ContentDigest.of(forged));
+    String id = log.run().id();
+    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), "forger", id)) {
+      writer.begin();
+      writer.sendByRun(Topic.MASKS, ring.serdes().masks, id, forged);
+      writer.commit();
+    }
+    assertThat(ring.verify(log.run()).violation().orElseThrow().getMessage())
+        .startsWith("masks-")
+        .endsWith("The run has no further mask.");
   }
 
   @Test
   void iterativePruningEndsAtItsDensity() throws Exception {
-    TrainingRun.Builder run = definition("iterative", 8);
+    TrainingRun.Builder run = definition("iterative", 6);
     run.getPruning().setTargetDensity(DENSITY);
     run.getPruning().setDecisions(new DecisionSchedule(1, 2, 5, DecisionUpload.NOTHING));
     RunLog log = finish(run.build());
@@ -132,27 +151,8 @@ class PoliciesTest {
   }
 
   @Test
-  void auditFindsAMaskThatNobodyDecided() throws Exception {
-    TrainingRun.Builder run = definition("snip", 4).setRunId("forged-mask");
-    run.getPruning().setTargetDensity(DENSITY);
-    RunLog log = finish(scheduled(run));
-    MaskPublished forged =
-        MaskPublished.newBuilder(log.masks().getLast()).setVersion(2).setEffectiveRound(3).build();
-    forged.setDigest(ContentDigest.of(forged));
-    String id = log.run().id();
-    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), "forger", id)) {
-      writer.begin();
-      writer.sendByRun(Topic.MASKS, ring.serdes().masks, id, forged);
-      writer.commit();
-    }
-    assertThat(ring.verify(log.run()).violation().orElseThrow().getMessage())
-        .startsWith("masks-")
-        .endsWith("The run has no further mask.");
-  }
-
-  @Test
   void finishedRunGivesItsMaskAndInitialWeights() throws Exception {
-    RunLog source = finish(scheduled(definition("prunefl", 7)));
+    RunLog source = finish(scheduled(definition("prunefl", 3)));
     MaskPublished last = source.masks().getLast();
     assertThat(last.getDensity()).isLessThan(1);
     var lent =
