@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -35,15 +36,22 @@ class MeasuredCostTest {
   @Test
   void masksUseTheMeasuredCostOfTheFleet(LocalRing ring) throws Exception {
     RunDefinition run =
-        ring.define(TestRuns.measured("measured", 21, new Participation(2, 2, 3000L, null)));
+        ring.define(TestRuns.measured("measured", 5, new Participation(3, 3, 1000L, null)));
     ring.startAgent(run, "agent-0");
     ring.startAgent(run, "agent-1");
+    HandmadeAgent unmeasured = new HandmadeAgent(ring, run, "unmeasured");
+    unmeasured.play(3);
     RunLog log = ring.await(run, "a decision", l -> !decisions(l).isEmpty());
     MaskPublished first = decisions(log).getFirst();
     assertThat(log.joins())
         .extracting(AgentJoined::getAgentId)
-        .containsExactlyInAnyOrder("agent-0", "agent-1");
-    CostProfile measured = log.joins().getFirst().getCostProfile();
+        .containsExactlyInAnyOrder("agent-0", "agent-1", "unmeasured");
+    CostProfile measured =
+        log.joins().stream()
+            .map(AgentJoined::getCostProfile)
+            .filter(Objects::nonNull)
+            .findFirst()
+            .orElseThrow();
     assertThat(measured.getBytesPerSecond()).isPositive().isFinite();
     assertThat(measured.getComputationSecondsPerWeight())
         .hasSize(3)
@@ -51,7 +59,7 @@ class MeasuredCostTest {
     assertThat(first.getCost())
         .isEqualTo(
             new CostCoefficients(
-                "measured by 2 of 2 agents",
+                "measured by 2 of 3 agents",
                 measured.getFixedSeconds(),
                 8 / measured.getBytesPerSecond(),
                 measured.getComputationSecondsPerWeight(),
@@ -60,12 +68,13 @@ class MeasuredCostTest {
     // Two agents that never train: one is slow, the other has measured nonsense.
     join(ring, run, "slow", new CostProfile(900.0, Collections.nCopies(3, 1e-3), 1e3));
     join(ring, run, "nonsense", new CostProfile(Double.NaN, Collections.nCopies(3, 1.0), 1.0));
-    ring.finish(run);
+    unmeasured.finish();
+    unmeasured.close();
 
     assertThat(decisions(log).getLast().getCost())
         .isEqualTo(
             new CostCoefficients(
-                "measured by 3 of 4 agents", 900.0, 8e-3, Collections.nCopies(3, 1e-3), 1.0));
+                "measured by 3 of 5 agents", 900.0, 8e-3, Collections.nCopies(3, 1e-3), 1.0));
     assertThat(log.masks())
         .filteredOn(mask -> mask.getOrigin() != MaskOrigin.RECONFIGURATION)
         .allMatch(mask -> mask.getCost() == null);
@@ -75,7 +84,7 @@ class MeasuredCostTest {
         view.poll(Duration.ofMillis(100));
       }
       assertThat(view.cost().fixedSeconds()).isEqualTo(900);
-      assertThat(view.rounds()).hasSize(21).allMatch(round -> round.estimatedSeconds() > 900);
+      assertThat(view.rounds()).hasSize(5).allMatch(round -> round.estimatedSeconds() > 900);
     }
 
     assertThat(ring.verify(run).masks()).isEqualTo(decisions(log).size());
@@ -92,7 +101,7 @@ class MeasuredCostTest {
     assertThat(forged.verify().violation().orElseThrow().getMessage())
         .startsWith(last.position() + ", field cost")
         .endsWith(
-            "has a cost of its own (measured by 3 of 4 agents), which the run does not ask for.");
+            "has a cost of its own (measured by 3 of 5 agents), which the run does not ask for.");
   }
 
   private static List<MaskPublished> decisions(RunLog log) {
