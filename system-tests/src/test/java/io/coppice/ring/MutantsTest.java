@@ -61,9 +61,9 @@ class MutantsTest {
             SharedRing.first(600, Split.TRAIN), SharedRing.first(100, Split.TEST), streams)) {
       RunDefinition run =
           ring.define(
-              TestRuns.prunefl(
+              TestRuns.tiny(
                       "mutants", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
-                  .setShardValues(4_000)
+                  .setShardValues(500)
                   .build());
       Map<String, KeyPair> keys = new HashMap<>();
       for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
