@@ -19,8 +19,8 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.Participation;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateShard;
@@ -72,29 +72,32 @@ class PrivacyAttacksTest {
     ring.startKeepers(PARTNERS, memory);
     open = play("attacked-open", false, ALL);
     secret = play("attacked-private", true, ALL);
+    ring.finish(secret.run());
   }
 
   @AfterAll
-  static void stopKeepers() {
-    ring.stopKeepers();
+  static void tidyUp() throws InterruptedException {
+    ring.tidyUp();
   }
 
   private static RunLog play(String id, boolean isPrivate, String... agents) throws Exception {
-    RunDefinition run = define(id, isPrivate, 1, agents);
+    RunDefinition run = define(id, isPrivate, agents);
     for (String agent : agents) {
       ring.startAgent(run, agent);
     }
-    return ring.finish(run);
+    RunLog log = ring.await(run, "the run is complete", RunLog::isComplete);
+    log.readOn();
+    return log;
   }
 
-  private static RunDefinition define(String id, boolean isPrivate, int rounds, String... agents)
+  private static RunDefinition define(String id, boolean isPrivate, String... agents)
       throws Exception {
     int count = agents.length;
     TrainingRun.Builder definition =
-        TestRuns.small(id, rounds, new Participation(count, count, Definitions.NO_DEADLINE, null));
+        TestRuns.small(id, 1, new Participation(count, count, Definitions.NO_DEADLINE, null));
     definition.getPruning().setPolicy("none");
-    definition.getEncoding().setDelta(TensorEncoding.FLOAT32); // exact sums
-    definition.getEncoding().setAggregate(TensorEncoding.FLOAT32);
+    definition.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // small checkpoints
+    definition.getTraining().setServerLearningRate(1);
     return ring.define(
         isPrivate ? ring.makePrivate(definition, PARTNERS, ALL) : definition.build());
   }
@@ -161,7 +164,7 @@ class PrivacyAttacksTest {
   @Test
   void uncommittedAndLateUpdatesStayBlinded() throws Exception {
     float[] update = DivisionAttack.update(open, VICTIM, 0);
-    RunDefinition run = define("attacked-leftovers", true, 2, ALL);
+    RunDefinition run = define("attacked-leftovers", true, ALL);
     for (String agent : ALL) {
       if (!agent.equals(VICTIM)) {
         ring.startAgent(run, agent);
@@ -172,7 +175,6 @@ class PrivacyAttacksTest {
       ByteBuffer counted = victim.answer(0);
       ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
       ByteBuffer late = victim.answer(0, update);
-      victim.answer(1);
       ring.finish(run);
       try (RunLog everything = ring.uncommitted(run)) {
         everything.readOn();
