@@ -41,7 +41,8 @@ public final class Await {
             "Waited %d s in vain until %s. The last output was:%n%s"
                 .formatted(LIMIT.toSeconds(), what, lastWords.get()));
       }
-      pause(Duration.ofMillis(Math.clamp(waited / 10, SHORTEST_PAUSE_MILLIS, LONGEST_PAUSE_MILLIS)));
+      pause(
+          Duration.ofMillis(Math.clamp(waited / 10, SHORTEST_PAUSE_MILLIS, LONGEST_PAUSE_MILLIS)));
     }
   }
 

@@ -2,9 +2,9 @@ package io.coppice.ring;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Participation;
+import io.coppice.testing.ClassArchive;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
-import io.coppice.testing.ClassArchive;
 import java.nio.file.Path;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.junit.jupiter.api.AfterAll;
@@ -87,11 +87,7 @@ abstract class FaultScenarios {
   RunDefinition definePrivate(String id, int rounds, Partners partners) throws Exception {
     return ring.define(
         ring.makePrivate(
-            TestRuns.tiny(id, rounds, ALL_THREE),
-            partners,
-            "agent-0",
-            "agent-1",
-            PRIVATE_AGENT));
+            TestRuns.tiny(id, rounds, ALL_THREE), partners, "agent-0", "agent-1", PRIVATE_AGENT));
   }
 
   /**

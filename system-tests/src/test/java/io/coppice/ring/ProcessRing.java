@@ -71,8 +71,8 @@ final class ProcessRing extends Ring {
   private EmbeddedRegistry registry;
 
   /**
-   * Starts a ring with two agents, which take part in every run. Waits until the services share
-   * the work.
+   * Starts a ring with two agents, which take part in every run. Waits until the services share the
+   * work.
    *
    * @param brokerCount 1 to 3
    * @param lines the parties with their own line: {@link #VICTIM}, {@link #PRUNING}, {@link
