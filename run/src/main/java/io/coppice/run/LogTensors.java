@@ -19,7 +19,14 @@ public final class LogTensors {
   private LogTensors() {}
 
   public static Encoding encoding(TensorEncoding encoding) {
-    return Encoding.valueOf(encoding.name());
+    return switch (encoding) {
+      case FLOAT32 -> Encoding.FLOAT32;
+      case BFLOAT16 -> Encoding.BFLOAT16;
+      case UFLOAT8 -> Encoding.UFLOAT8;
+      case SPARSE_UFLOAT8 -> Encoding.SPARSE_UFLOAT8;
+      case INT32 -> Encoding.INT32;
+      case INT64 -> Encoding.INT64;
+    };
   }
 
   /** A mask for a record: one entry per prunable layer, in layout order. */

@@ -424,6 +424,10 @@ public record RunDefinition(
   }
 
   public Loss loss() {
-    return Loss.valueOf(definition.getLoss().name());
+    return switch (definition.getLoss()) {
+      case BCE_WITH_LOGITS -> Loss.BCE_WITH_LOGITS;
+      case SOFTMAX_CROSS_ENTROPY -> Loss.SOFTMAX_CROSS_ENTROPY;
+      case SQUARED_ERROR -> Loss.SQUARED_ERROR;
+    };
   }
 }
