@@ -33,6 +33,36 @@ def test_proxy_that_refuses_is_not_asked_again(status: int, sentence: str) -> No
         proxy.shutdown()
 
 
+def test_refused_login_is_tried_with_a_new_challenge() -> None:
+    challenges: list[str] = []
+
+    class Forgetful(http.server.BaseHTTPRequestHandler):
+        def do_GET(self) -> None:  # noqa: N802
+            challenges.extend([self.path] if self.path.endswith("challenge") else [])
+            self.answer(200)
+
+        def do_POST(self) -> None:  # noqa: N802
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.answer(403 if len(challenges) < 7 else 200)
+
+        def answer(self, status: int) -> None:
+            self.send_response(status)
+            self.send_header("Coppice-Login", "required")
+            self.end_headers()
+            self.wfile.write(b"answer-%d" % len(challenges))
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Forgetful) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        relay = Relay(f"http://127.0.0.1:{server.server_port}", "clinic-a", Ed25519PrivateKey.generate(), None, None)
+        with pytest.raises(coppice.Refused, match="answer-5"):
+            relay.ask("GET", "/v1/log")
+        assert relay.ask("GET", "/v1/log") == b"answer-7"
+        server.shutdown()
+
+
 @pytest.mark.parametrize("has_proxy", [False, True])
 def test_first_failure_is_said_at_once(
         has_proxy: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:

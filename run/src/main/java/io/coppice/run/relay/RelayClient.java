@@ -117,8 +117,7 @@ public final class RelayClient {
     String used = token == null ? login(null) : token;
     for (boolean renewed = false; ; renewed = true) {
       HttpResponse<byte[]> answer = answer(request, used, patience);
-      boolean mayLogIn = answer.headers().firstValue(LOGIN_HEADER).isPresent();
-      if (!mayLogIn || renewed) {
+      if (!wantsLogin(answer) || renewed) {
         return accepted(answer);
       }
       used = login(used);
@@ -139,24 +138,29 @@ public final class RelayClient {
    * @param expired the token that is no longer valid. Another thread may have a new one already
    */
   private synchronized String login(String expired) {
-    // A challenge counts once, so a login whose answer was lost needs a new one.
-    for (int tries = 1; token == null || token.equals(expired); tries++) {
-      String partner = membership.partner();
-      String challenge = new String(askAsStranger("GET", "/v1/challenge", new byte[0]), UTF_8);
-      byte[] signature =
-          Signatures.sign(
-                  Membership.login(membership.address(), partner, challenge),
-                  membership.key().getPrivate())
-              .array();
-      String proof =
-          String.join("\n", partner, challenge, Base64.getEncoder().encodeToString(signature));
-      var answer = answer(new Request("POST", "/v1/login", proof.getBytes(UTF_8)), "", PATIENCE);
-      if (tries == MOST_LOGINS || answer.headers().firstValue(LOGIN_HEADER).isEmpty()) {
-        token = new String(accepted(answer), UTF_8);
-        break; // it may be the same token
+    if (token == null || token.equals(expired)) {
+      HttpResponse<byte[]> answer = tryLogin();
+      // A challenge counts once, so a login whose answer was lost needs a new one.
+      for (int tries = 1; tries < MOST_LOGINS && wantsLogin(answer); tries++) {
+        answer = tryLogin();
       }
+      token = new String(accepted(answer), UTF_8);
     }
     return token;
+  }
+
+  private HttpResponse<byte[]> tryLogin() {
+    String partner = membership.partner();
+    String challenge = new String(askAsStranger("GET", "/v1/challenge", new byte[0]), UTF_8);
+    var content = Membership.login(membership.address(), partner, challenge);
+    byte[] signature = Signatures.sign(content, membership.key().getPrivate()).array();
+    String proof =
+        String.join("\n", partner, challenge, Base64.getEncoder().encodeToString(signature));
+    return answer(new Request("POST", "/v1/login", proof.getBytes(UTF_8)), "", PATIENCE);
+  }
+
+  private static boolean wantsLogin(HttpResponse<byte[]> answer) {
+    return answer.headers().firstValue(LOGIN_HEADER).isPresent();
   }
 
   private byte[] accepted(HttpResponse<byte[]> answer) {
