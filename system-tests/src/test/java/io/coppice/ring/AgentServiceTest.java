@@ -43,8 +43,9 @@ class AgentServiceTest {
   private LocalRing ring;
 
   @BeforeEach
-  void open(LocalRing shared) {
+  void open(LocalRing shared) throws InterruptedException {
     ring = shared;
+    ring.tidyUp(); // the agent would take part in runs that other classes have left
   }
 
   @AfterEach
