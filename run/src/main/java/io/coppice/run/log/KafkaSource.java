@@ -42,7 +42,7 @@ final class KafkaSource implements RecordSource {
     Map<String, Object> settings = cluster.reader();
     settings.put("max.partition.fetch.bytes", FETCH_BYTES);
     settings.put("fetch.max.bytes", FETCH_BYTES);
-    settings.putIfAbsent("metric.reporters", ""); // they double the cost of a short-lived reader
+    settings.putIfAbsent("metric.reporters", ""); // most readers live for a moment only
     settings.putIfAbsent("enable.metrics.push", false);
     this.consumer =
         new KafkaConsumer<>(settings, new StringDeserializer(), new ByteArrayDeserializer());
