@@ -148,7 +148,6 @@ public final class AggregatorService implements Service {
         Topic.MAX_RECORD_BYTES);
     settings.put(
         StreamsConfig.producerPrefix(ProducerConfig.BATCH_SIZE_CONFIG), ClusterConfig.BATCH_BYTES);
-    settings.put(StreamsConfig.producerPrefix(ProducerConfig.LINGER_MS_CONFIG), 0);
     // A broker that still ends the last transaction refuses the first batch of the next one.
     // Batches sent after it would be out of order, and the broker logs a stack trace for each.
     settings.put(
