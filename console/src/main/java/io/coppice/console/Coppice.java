@@ -181,7 +181,7 @@ public final class Coppice implements Callable<Integer> {
       Set<String> seen = new HashSet<>();
       for (String arg : args) {
         String name = arg.split("=", 2)[0];
-        if (name.startsWith("--") && !seen.add(name)) {
+        if (name.startsWith("--") && !name.equals("--set") && !seen.add(name)) {
           return "Option '" + name + "' appears more than once.";
         }
       }

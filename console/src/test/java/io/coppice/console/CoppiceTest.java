@@ -37,7 +37,7 @@ class CoppiceTest {
   @ValueSource(
       strings = {
         "demo --agents 3 --seed 5 --agents 4",
-        "demo --agents=3 --seed=5 --agents=3",
+        "demo --agents=3 --set seed=5 --set rounds=2 --agents=3",
         "compare --out x --agents 3 --seed 5 --agents 4",
       })
   void rejectsRepeatedOptions(String call) {
