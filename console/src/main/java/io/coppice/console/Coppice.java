@@ -37,8 +37,6 @@ public final class Coppice implements Callable<Integer> {
   /** Exit code for wrong options. */
   static final int BAD_INPUT = 2;
 
-  private static final String LOGGING = "logback.configurationFile";
-
   /** Commands that log to standard output. The others print, and may log to a file. */
   private static final Set<String> PROGRAMS =
       Set.of("aggregator", "pruning-service", "agent", "keeper", "relay", "broker");
@@ -55,9 +53,8 @@ public final class Coppice implements Callable<Integer> {
   }
 
   public static void main(String... args) {
-    if (System.getProperty(LOGGING) == null) {
-      boolean isProgram = args.length > 0 && PROGRAMS.contains(args[0]);
-      System.setProperty(LOGGING, isProgram ? "service-logback.xml" : "console-logback.xml");
+    if (System.getProperty("logback.configurationFile") == null) {
+      LogFile.start(args.length > 0 && PROGRAMS.contains(args[0]));
     }
     try {
       System.exit(newCommandLine(args).execute(args));

@@ -1,4 +1,4 @@
-package io.coppice.service;
+package io.coppice.console;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -20,6 +20,7 @@ class LogFormatTest {
     private static final Logger log = LoggerFactory.getLogger("io.coppice.Lines");
 
     public static void main(String[] arguments) {
+      LogFile.start(true);
       log.info("none");
       try (RunContext _ = RunContext.of("run-a")) {
         log.info("run \"{}\"", 1);
@@ -77,7 +78,7 @@ class LogFormatTest {
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx64m",
-                "-Dlogback.configurationFile=service-logback.xml",
+                "-XX:TieredStopAtLevel=1",
                 "-cp",
                 System.getProperty("java.class.path"),
                 Lines.class.getName())
