@@ -1,5 +1,6 @@
 package io.coppice.run.relay;
 
+import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -71,7 +72,7 @@ final class TrustedAuthorities {
   }
 
   private static Collection<? extends Certificate> read(Path bundle, CertificateFactory factory) {
-    try (InputStream in = Files.newInputStream(bundle)) {
+    try (InputStream in = new BufferedInputStream(Files.newInputStream(bundle))) {
       return factory.generateCertificates(in);
     } catch (IOException | CertificateException e) {
       LOG.warn("the certificates in {} are not used: {}", bundle, e.getMessage());
