@@ -545,6 +545,7 @@ public final class EdgeAgent extends Supervised.Work {
       metrics.trained(update.trainSeconds(), update.trainLoss());
     }
     metrics.computed(work.choices());
+    device.submitted();
     LOG.info(
         "agent {} submitted round {}: {} bytes after {} s of training; the seal before it is {}",
         identity.agentId(),

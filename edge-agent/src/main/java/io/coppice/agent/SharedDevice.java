@@ -105,9 +105,13 @@ public final class SharedDevice {
       return work.get();
     } finally {
       lastUse = System.nanoTime();
-      used.complete(null);
       places.release();
     }
+  }
+
+  /** An update is in the log, so the compiler can no longer delay it. */
+  void submitted() {
+    used.complete(null);
   }
 
   /** Whether no run has needed the device lately. */
