@@ -52,7 +52,7 @@ public final class RunMemory {
     if (hasGrown) {
       java.gc();
     }
-    long next = hasGrown ? Math.max(bytes, java.totalMemory()) : bytes;
+    long next = hasGrown ? java.totalMemory() : bytes;
     CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS).execute(() -> keepHeapNear(next));
   }
 

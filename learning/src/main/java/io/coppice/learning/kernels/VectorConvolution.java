@@ -47,16 +47,21 @@ interface VectorConvolution extends VectorRuns {
       int outOrigin,
       Sweep sweep,
       float[] gradient) {
+    float[] lanes = new float[4 * L];
     for (int map = 0; map < taps.maps(); map++) {
       int g = outOrigin + map * sweep.outPlane();
       for (int k = taps.start(map); k < taps.end(map); k += 4) {
-        fourGradients(taps, k, taps.end(map) - 1, in, inOrigin, outGradient, g, sweep, gradient);
+        fourGradients(taps, k, taps.end(map) - 1, in, inOrigin, outGradient, g, sweep, lanes);
+        for (int j = 0; j < 4 && k + j < taps.end(map); j++) {
+          gradient[k + j] = sum(lanes, j * L, L);
+        }
       }
     }
   }
 
   /**
    * @param last the map's last weight, which takes the place of missing ones
+   * @param lanes takes a vector per weight. Adding them up here would double the compiler's memory
    */
   private static void fourGradients(
       Taps taps,
@@ -67,14 +72,11 @@ interface VectorConvolution extends VectorRuns {
       float[] outGradient,
       int g,
       Sweep sweep,
-      float[] gradient) {
-    int k1 = Math.min(k + 1, last);
-    int k2 = Math.min(k + 2, last);
-    int k3 = Math.min(k + 3, last);
+      float[] lanes) {
     int p0 = inOrigin + taps.offsets()[k];
-    int p1 = inOrigin + taps.offsets()[k1];
-    int p2 = inOrigin + taps.offsets()[k2];
-    int p3 = inOrigin + taps.offsets()[k3];
+    int p1 = inOrigin + taps.offsets()[Math.min(k + 1, last)];
+    int p2 = inOrigin + taps.offsets()[Math.min(k + 2, last)];
+    int p3 = inOrigin + taps.offsets()[Math.min(k + 3, last)];
     int runLength = sweep.runLength();
     FloatVector a0 = FloatVector.zero(S);
     FloatVector a1 = a0;
@@ -91,9 +93,9 @@ interface VectorConvolution extends VectorRuns {
         a3 = u.fma(FloatVector.fromArray(S, in, p3 + q + i), a3);
       }
     }
-    gradient[k] = Lanes.sum(Lanes.fold(a0));
-    gradient[k1] = Lanes.sum(Lanes.fold(a1));
-    gradient[k2] = Lanes.sum(Lanes.fold(a2));
-    gradient[k3] = Lanes.sum(Lanes.fold(a3));
+    a0.intoArray(lanes, 0);
+    a1.intoArray(lanes, L);
+    a2.intoArray(lanes, 2 * L);
+    a3.intoArray(lanes, 3 * L);
   }
 }
