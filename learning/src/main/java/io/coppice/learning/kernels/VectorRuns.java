@@ -48,14 +48,24 @@ interface VectorRuns extends Kernels {
   @Override
   default void addProduct(
       Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length) {
+    // Side by side, the runs' pieces stay in the cache and need no checks of their bounds.
+    float[] pieces = new float[count * 2 * L];
     for (int first = 0; first < rows; first += ROWS_A_BLOCK) {
       int last = Math.min(first + ROWS_A_BLOCK, rows) - 1;
       for (int i = 0; i < length; i += 2 * L) {
         int second = i + L < length ? L : 0;
+        pack(starts, count, in, p + i, second, pieces);
         for (int row = first; row <= last; row += 4) {
-          fourRows(factors, row, last, starts, count, in, p + i, sums, i, second);
+          fourRows(factors, row, last, count, pieces, sums, i, second);
         }
       }
+    }
+  }
+
+  private static void pack(int[] starts, int count, float[] in, int p, int second, float[] to) {
+    for (int j = 0; j < count; j++) {
+      FloatVector.fromArray(S, in, p + starts[j]).intoArray(to, 2 * j * L);
+      FloatVector.fromArray(S, in, p + starts[j] + second).intoArray(to, 2 * j * L + L);
     }
   }
 
@@ -67,16 +77,7 @@ interface VectorRuns extends Kernels {
    * @param second floats from the first vector to the second one
    */
   private static void fourRows(
-      Rows factors,
-      int row,
-      int last,
-      int[] starts,
-      int count,
-      float[] in,
-      int p,
-      Rows sums,
-      int i,
-      int second) {
+      Rows factors, int row, int last, int count, float[] pieces, Rows sums, int i, int second) {
     int row1 = Math.min(row + 1, last);
     int row2 = Math.min(row + 2, last);
     int row3 = Math.min(row + 3, last);
@@ -90,8 +91,8 @@ interface VectorRuns extends Kernels {
     FloatVector a3 = FloatVector.fromArray(S, out, sums.start(row3) + i);
     FloatVector b3 = FloatVector.fromArray(S, out, sums.start(row3) + i + second);
     for (int j = 0; j < count; j++) {
-      FloatVector a = FloatVector.fromArray(S, in, p + starts[j]);
-      FloatVector b = FloatVector.fromArray(S, in, p + starts[j] + second);
+      FloatVector a = FloatVector.fromArray(S, pieces, 2 * j * L);
+      FloatVector b = FloatVector.fromArray(S, pieces, 2 * j * L + L);
       FloatVector f = FloatVector.broadcast(S, factors.values()[factors.start(row) + j]);
       a0 = f.fma(a, a0);
       b0 = f.fma(b, b0);
