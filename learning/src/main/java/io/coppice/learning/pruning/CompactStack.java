@@ -3,7 +3,6 @@ package io.coppice.learning.pruning;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.nn.LayerStack;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
@@ -28,11 +27,11 @@ public final class CompactStack {
 
   private CompactStack(Units units, BitSet kept, LayerStack stack, Mask full) {
     this.stack = stack;
-    this.sources =
-        full.layout().tensors().stream()
-            .map(tensor -> left(tensor, units, kept))
-            .flatMapToInt(Arrays::stream)
-            .toArray();
+    this.sources = new int[stack.layout().size()];
+    int next = 0;
+    for (ParameterTensor tensor : full.layout().tensors()) {
+      next = addSources(tensor, units, kept, next);
+    }
     this.mask = mask(full);
     this.places = places(full);
     this.fullActive = full.activeParameters();
@@ -61,8 +60,8 @@ public final class CompactStack {
         : Optional.empty();
   }
 
-  /** The places of a tensor's values that are left. */
-  private static int[] left(ParameterTensor tensor, Units units, BitSet kept) {
+  /** Notes the places of a tensor's values that are left, and returns the index after them. */
+  private int addSources(ParameterTensor tensor, Units units, BitSet kept, int at) {
     int[] rows = units.rows(tensor.layer());
     int length = tensor.size() / rows.length;
     Optional<Units.Layer> weight =
@@ -73,10 +72,13 @@ public final class CompactStack {
         IntStream.range(0, length)
             .filter(i -> weight.stream().allMatch(layer -> layer.isRead(i, kept)))
             .toArray();
-    return IntStream.range(0, rows.length)
-        .filter(row -> kept.get(rows[row]))
-        .flatMap(row -> Arrays.stream(columns).map(i -> tensor.offset() + row * length + i))
-        .toArray();
+    int next = at;
+    for (int row = 0; row < rows.length; row++) {
+      for (int i = 0; i < columns.length && kept.get(rows[row]); i++) {
+        sources[next++] = tensor.offset() + row * length + columns[i];
+      }
+    }
+    return next;
   }
 
   private Mask mask(Mask full) {

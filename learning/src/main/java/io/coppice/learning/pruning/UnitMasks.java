@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /** Connects units with masks and models. A cut unit has no active weight that makes or reads it. */
 public record UnitMasks(Units units, ParameterLayout layout) {
@@ -22,9 +23,12 @@ public record UnitMasks(Units units, ParameterLayout layout) {
     double[] importance = new double[units.count()];
     for (Units.Layer layer : units.layers()) {
       ParameterTensor weight = layout.find(layer.name(), Role.WEIGHT).orElseThrow();
-      for (int i = 0; layer.read().length > 0 && i < weight.size(); i++) {
-        double product = (double) before[weight.offset() + i] * (double) delta[weight.offset() + i];
-        importance[layer.read()[i / layer.kernel() % layer.columns()]] += product * product;
+      int length = layer.read().length * layer.kernel();
+      for (int row = weight.offset(); length > 0 && row < weight.end(); row += length) {
+        for (int i = 0; i < length; i++) {
+          double product = (double) before[row + i] * (double) delta[row + i];
+          importance[layer.read()[i / layer.kernel()]] += product * product;
+        }
       }
     }
     return importance;
@@ -36,11 +40,12 @@ public record UnitMasks(Units units, ParameterLayout layout) {
     for (int l = 0; l < layout.prunable().size(); l++) {
       Units.Layer layer = layer(layout.prunable().get(l));
       BitSet bits = mask.bits(l);
-      if (layer.read().length > 0) {
-        for (int i = bits.nextSetBit(0); i >= 0; i = bits.nextSetBit(i + 1)) {
-          active.set(layer.read()[i / layer.kernel() % layer.columns()]);
-        }
+      int length = layer.read().length * layer.kernel();
+      BitSet inAnyRow = new BitSet();
+      for (int row = 0; row < layer.made().length; row++) {
+        inAnyRow.or(bits.get(row * length, (row + 1) * length));
       }
+      inAnyRow.stream().forEach(i -> active.set(layer.read()[i / layer.kernel()]));
     }
     return active;
   }
@@ -67,14 +72,12 @@ public record UnitMasks(Units units, ParameterLayout layout) {
     for (ParameterTensor tensor : layout.prunable()) {
       Units.Layer layer = layer(tensor);
       BitSet own = new BitSet(tensor.size());
-      for (int i = 0; i < tensor.size(); i++) {
-        int column = i / layer.kernel();
-        boolean made = active.get(layer.made()[column / layer.columns()]);
-        own.set(
-            i,
-            made
-                && (layer.read().length == 0
-                    || active.get(layer.read()[column % layer.columns()])));
+      int length = layer.columns() * layer.kernel();
+      int[] read = IntStream.range(0, length).filter(i -> layer.isRead(i, active)).toArray();
+      for (int row = 0; row < layer.made().length; row++) {
+        for (int i = 0; i < read.length && active.get(layer.made()[row]); i++) {
+          own.set(row * length + read[i]);
+        }
       }
       bits.add(own);
     }
