@@ -286,8 +286,8 @@ public record RunDefinition(
 
   /** Whether the model is evaluated after a round; before round 0 if it came with weights. */
   public boolean isEvaluated(int round) {
-    if (round == INITIAL_PRUNING_ROUND) {
-      return definition.getModel() != null;
+    if (round < 0) {
+      return round == INITIAL_PRUNING_ROUND && definition.getModel() != null;
     }
     return round % definition.getEvaluation().getEvery() == 0 || round == lastRound();
   }

@@ -34,7 +34,7 @@ class RunDefinitionTest {
 
   @Test
   void evaluatesEverySecondRoundAndTheLast() {
-    assertThat(IntStream.range(-1, 10).filter(run::isEvaluated)).containsExactly(0, 2, 4, 6, 8, 9);
+    assertThat(IntStream.range(-2, 10).filter(run::isEvaluated)).containsExactly(0, 2, 4, 6, 8, 9);
   }
 
   @Test
