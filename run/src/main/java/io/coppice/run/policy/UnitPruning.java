@@ -92,10 +92,14 @@ public final class UnitPruning implements MaskPolicy {
 
   /**
    * Six decisions from a fifth of the run to 45 % of it. A network that has learnt nothing by then
-   * gets more time, but at most until half of the run, because it also has to recover.
+   * gets more time, but at most until half of the run, because it also has to recover. A run that
+   * decides in every round is in a hurry: it cuts at once, in three steps.
    */
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
+    if (run.getPruning().getReconfigureEvery() == 1) {
+      return new DecisionSchedule(0, 1, 2, DecisionUpload.NOTHING);
+    }
     int rounds = run.getRounds();
     int first = rounds / 5;
     int every = Math.max(1, rounds / 20);
@@ -168,9 +172,10 @@ public final class UnitPruning implements MaskPolicy {
       if (decisions == 0 && left > DECISIONS && !learns(round)) {
         return Decision.of(round.mask(), "waited");
       }
-      decisions = Math.min(decisions + 1, DECISIONS);
+      int all = Math.min(rounds.count(), DECISIONS);
+      decisions = Math.min(decisions + 1, all);
       double target = run.definition().getPruning().getTargetCost();
-      double bound = StrictMath.pow(target, (double) decisions / DECISIONS);
+      double bound = StrictMath.pow(target, (double) decisions / all);
       // A small model would lose a third of its size with one channel too many.
       ModelDefinition model = run.definition().getModel();
       boolean continues = model != null && model.getFrom() != null;

@@ -148,6 +148,17 @@ class MaskPolicyTest {
                 .stopReason())
         .as("the last moment to begin")
         .isEqualTo("bound");
+
+    draft.getPruning().setReconfigureEvery(1);
+    RunDefinition hurried = PolicyRun.scheduled(draft, run.layout());
+    Decider atOnce = MaskPolicy.named("units").begin(hurried);
+    mask = Mask.full(run.layout());
+    for (int round = 0; round <= hurried.decisions().last(); round++) {
+      Mask next = atOnce.decide(unitsRound(hurried, round, mask, onlyBiases)).mask();
+      assertThat(next.density()).isLessThan(mask.density());
+      mask = next;
+    }
+    assertThat(mask.density()).as("after three rounds").isBetween(0.15, 0.2);
   }
 
   private static RoundOutcome unitsRound(RunDefinition run, int round, Mask mask, float[] delta) {
