@@ -46,7 +46,10 @@ final class DemoCommand extends Subcommand {
         spec.commandLine().getParseResult().matchedOptions().stream()
             .allMatch(option -> option.longestName().matches("--(seed|dir|port|report)"));
     return isUsual
-        ? draft.orElse("evaluation.patience", "10").orElse("pruning.importance", "last-round")
+        ? draft
+            .orElse("evaluation.patience", "10")
+            .orElse("pruning.importance", "last-round")
+            .orElse("pruning.initial.decide-every", "10")
         : draft;
   }
 }

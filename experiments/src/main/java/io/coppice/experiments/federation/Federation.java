@@ -47,9 +47,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Instant;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -76,8 +74,8 @@ public final class Federation implements AutoCloseable {
   private final Log log;
   private final SharedDevice device;
 
-  /** What is to be closed, the last started first. */
-  private final Deque<AutoCloseable> started = new ArrayDeque<>();
+  /** What is to be closed before the broker. */
+  private final List<AutoCloseable> started = new ArrayList<>();
 
   private AggregatorService aggregator;
   private PruningService pruning;
@@ -88,7 +86,6 @@ public final class Federation implements AutoCloseable {
     this.directory = directory;
     this.log = log;
     this.cluster = cluster;
-    cluster.ifPresent(this::closeLater);
     this.device = SharedDevice.forThisMachine();
   }
 
@@ -339,15 +336,15 @@ public final class Federation implements AutoCloseable {
   }
 
   private <C extends AutoCloseable> C closeLater(C component) {
-    started.push(component);
+    started.add(component);
     return component;
   }
 
   /** Stops everything, at points where nothing is half-written. */
   @Override
   public void close() {
-    while (!started.isEmpty()) {
-      Utils.closeQuietly(started.pop(), "a service");
-    }
+    // Side by side, because each waits for its last poll.
+    started.parallelStream().forEach(service -> Utils.closeQuietly(service, "a service"));
+    cluster.ifPresent(last -> Utils.closeQuietly(last, "the broker"));
   }
 }
