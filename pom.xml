@@ -494,6 +494,8 @@
             <arg>-Xlint:all,-processing,-serial,-classfile,-options,-this-escape</arg>
             <arg>--add-modules</arg>
             <arg>jdk.incubator.vector</arg>
+            <!-- Otherwise each program links its concatenations at run time, which slows its start. -->
+            <arg>-XDstringConcat=inline</arg>
             <arg>-XDcompilePolicy=simple</arg>
             <arg>--should-stop=ifError=FLOW</arg>
             <arg>${compiler.checks}</arg>
