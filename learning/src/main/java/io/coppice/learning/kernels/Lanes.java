@@ -1,7 +1,8 @@
 package io.coppice.learning.kernels;
 
+import static io.coppice.learning.kernels.VectorRuns.Q;
+
 import jdk.incubator.vector.FloatVector;
-import jdk.incubator.vector.VectorSpecies;
 
 /**
  * Sums of a vector's lanes in a defined order. The Vector API's own reduction does not define one,
@@ -9,9 +10,6 @@ import jdk.incubator.vector.VectorSpecies;
  * bits.
  */
 final class Lanes {
-
-  /** Four lanes, which every processor has. */
-  static final VectorSpecies<Float> QUAD = FloatVector.SPECIES_128;
 
   private Lanes() {}
 
@@ -25,13 +23,13 @@ final class Lanes {
 
   /** Adds a vector's lanes up to four. */
   static FloatVector fold(FloatVector v) {
-    FloatVector four = (FloatVector) v.reinterpretShape(QUAD, 0);
+    FloatVector four = (FloatVector) v.reinterpretShape(Q, 0);
     if (v.length() >= 8) {
-      four = four.add((FloatVector) v.reinterpretShape(QUAD, 1));
+      four = four.add((FloatVector) v.reinterpretShape(Q, 1));
     }
     if (v.length() >= 16) {
-      four = four.add((FloatVector) v.reinterpretShape(QUAD, 2));
-      four = four.add((FloatVector) v.reinterpretShape(QUAD, 3));
+      four = four.add((FloatVector) v.reinterpretShape(Q, 2));
+      four = four.add((FloatVector) v.reinterpretShape(Q, 3));
     }
     return four;
   }

@@ -3,15 +3,9 @@ package io.coppice.learning.kernels;
 import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.VectorMask;
 import jdk.incubator.vector.VectorOperators;
-import jdk.incubator.vector.VectorSpecies;
 
 /** Activation and pooling kernels on the Vector API. */
-interface VectorActivations extends Kernels {
-
-  VectorSpecies<Float> S = FloatVector.SPECIES_PREFERRED;
-  int L = S.length();
-  VectorSpecies<Float> Q = FloatVector.SPECIES_128;
-  int Q_LANES = 4;
+interface VectorActivations extends VectorRuns {
 
   @Override
   default void relu(float[] in, int p, float[] out, int o, int length) {

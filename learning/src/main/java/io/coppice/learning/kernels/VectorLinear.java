@@ -1,5 +1,7 @@
 package io.coppice.learning.kernels;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import java.util.Arrays;
 import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.VectorSpecies;
@@ -12,10 +14,7 @@ import jdk.incubator.vector.VectorSpecies;
  * <p>A call computes one row in one block. Java compiles a short method that is called often sooner
  * than a long loop.
  */
-interface VectorLinear extends Kernels {
-
-  VectorSpecies<Float> S = FloatVector.SPECIES_PREFERRED;
-  int L = S.length();
+interface VectorLinear extends VectorRuns {
 
   /**
    * At most eight lanes for what is read and written again. Samples are not aligned, so longer
@@ -25,39 +24,9 @@ interface VectorLinear extends Kernels {
 
   int HL = H.length();
 
-  /** Four lanes, which every processor has. */
-  VectorSpecies<Float> Q = FloatVector.SPECIES_128;
-
-  int Q_LANES = 4;
-
-  /** How many samples a pass takes. */
-  enum Width {
-    TWO_VECTORS(2 * L),
-    VECTOR_AND_QUAD(L + Q_LANES),
-    VECTOR(L),
-    QUAD(Q_LANES);
-
-    private final int samples;
-
-    Width(int samples) {
-      this.samples = samples;
-    }
-
-    /** The widest that fits. */
-    static Width of(int samples) {
-      for (Width width : VALUES) {
-        if (width.samples <= samples) {
-          return width;
-        }
-      }
-      throw new IllegalArgumentException("A batch is 1 or a multiple of 4, not " + samples + ".");
-    }
-
-    private static final Width[] VALUES = values();
-  }
-
   @Override
   default void multiply(SparseMatrix m, float[] bias, float[] x, float[] y, int batch) {
+    checkArgument(batch == 1 || batch % 4 == 0, "A batch is 1 or a multiple of 4, not %d.", batch);
     for (int row = 0; row < m.rows(); row++) {
       Arrays.fill(y, row * batch, (row + 1) * batch, bias[row]);
     }
@@ -72,14 +41,19 @@ interface VectorLinear extends Kernels {
       return;
     }
     for (int n = 0; n < batch; ) {
-      Width width = Width.of(batch - n);
-      switch (width) {
-        case TWO_VECTORS -> multiplyTwo(m, segment, x, y, batch, n);
-        case VECTOR_AND_QUAD -> multiplyVectorAndQuad(m, segment, x, y, batch, n);
-        case VECTOR -> multiplyVector(m, segment, x, y, batch, n);
-        case QUAD -> multiplyQuad(m, segment, x, y, batch, n);
+      if (n + 2 * L <= batch) {
+        multiplyTwo(m, segment, x, y, batch, n);
+        n += 2 * L;
+      } else if (n + L + Q_LANES <= batch) {
+        multiplyVectorAndQuad(m, segment, x, y, batch, n);
+        n += L + Q_LANES;
+      } else if (n + L <= batch) {
+        multiplyVector(m, segment, x, y, batch, n);
+        n += L;
+      } else {
+        multiplyQuad(m, segment, x, y, batch, n);
+        n += Q_LANES;
       }
-      n += width.samples;
     }
   }
 

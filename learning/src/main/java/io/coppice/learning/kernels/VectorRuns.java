@@ -16,6 +16,11 @@ interface VectorRuns extends Kernels {
   VectorSpecies<Float> S = FloatVector.SPECIES_PREFERRED;
   int L = S.length();
 
+  /** Four lanes, which every processor has. */
+  VectorSpecies<Float> Q = FloatVector.SPECIES_128;
+
+  int Q_LANES = 4;
+
   /** Vectors of the largest tile. With a few temporaries they fit the 16 registers of AVX2. */
   int TILE = 8;
 
