@@ -163,16 +163,12 @@ public final class Mask {
   /** Indexes of the active parameters, in layout order. */
   public int[] activeIndexes() {
     int[] indexes = new int[activeParameters()];
-    int next = 0;
-    int layer = 0;
-    for (ParameterTensor tensor : layout.tensors()) {
-      BitSet bits = tensor.prunable() ? layers.get(layer++) : null;
-      for (int i = 0; i < tensor.size(); i++) {
-        if (bits == null || bits.get(i)) {
-          indexes[next++] = tensor.offset() + i;
-        }
-      }
-    }
+    forEachRun(
+        (from, at, length) -> {
+          for (int i = 0; i < length; i++) {
+            indexes[at + i] = from + i;
+          }
+        });
     return indexes;
   }
 
@@ -184,22 +180,7 @@ public final class Mask {
    */
   public float[] gather(float[] parameters) {
     float[] active = new float[activeParameters()];
-    int next = 0;
-    int layer = 0;
-    for (ParameterTensor tensor : layout.tensors()) {
-      if (!tensor.prunable()) {
-        System.arraycopy(parameters, tensor.offset(), active, next, tensor.size());
-        next += tensor.size();
-        continue;
-      }
-      BitSet bits = layers.get(layer++);
-      for (int i = bits.nextSetBit(0); i >= 0; ) {
-        int end = bits.nextClearBit(i);
-        System.arraycopy(parameters, tensor.offset() + i, active, next, end - i);
-        next += end - i;
-        i = bits.nextSetBit(end);
-      }
-    }
+    forEachRun((from, at, length) -> System.arraycopy(parameters, from, active, at, length));
     return active;
   }
 
@@ -210,23 +191,29 @@ public final class Mask {
    * @param parameters all parameters, in layout order; changed in place
    */
   public void scatterAdd(float[] active, float[] parameters) {
-    int next = 0;
+    forEachRun(
+        (from, at, length) -> {
+          for (int i = 0; i < length; i++) {
+            parameters[from + i] += active[at + i];
+          }
+        });
+  }
+
+  /** Active parameters side by side: they start at {@code from}, their values at {@code at}. */
+  private interface Run {
+    void take(int from, int at, int length);
+  }
+
+  private void forEachRun(Run run) {
+    int at = 0;
     int layer = 0;
     for (ParameterTensor tensor : layout.tensors()) {
-      int base = tensor.offset();
-      if (!tensor.prunable()) {
-        for (int i = 0; i < tensor.size(); i++) {
-          parameters[base + i] += active[next++];
-        }
-        continue;
-      }
-      BitSet bits = layers.get(layer++);
-      for (int i = bits.nextSetBit(0); i >= 0; ) {
-        int end = bits.nextClearBit(i);
-        while (i < end) {
-          parameters[base + i++] += active[next++];
-        }
-        i = bits.nextSetBit(end);
+      BitSet bits = tensor.prunable() ? layers.get(layer++) : null;
+      for (int i = bits == null ? 0 : bits.nextSetBit(0); i >= 0; ) {
+        int end = bits == null ? tensor.size() : bits.nextClearBit(i);
+        run.take(tensor.offset() + i, at, end - i);
+        at += end - i;
+        i = bits == null ? -1 : bits.nextSetBit(end);
       }
     }
   }
