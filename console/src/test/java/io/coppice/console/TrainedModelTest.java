@@ -53,7 +53,9 @@ class TrainedModelTest {
   private static String train(Path data, Object model, Path directory) {
     List<Object> call = new ArrayList<>(List.of("demo", "--data", data, "--model", model));
     call.addAll(List.of("--dir", directory, "--report", report(directory)));
-    call.addAll(List.of("--agents", 4, "--rounds", 20, "--set", "pruning.initial=false"));
+    call.addAll(
+        List.of(
+            "--agents", 2, "--rounds", 10, "--local-steps", 15, "--set", "pruning.initial=false"));
     return run(call.toArray());
   }
 

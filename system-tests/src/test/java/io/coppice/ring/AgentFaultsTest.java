@@ -134,9 +134,9 @@ class AgentFaultsTest extends FaultScenarios {
   /** After the fault, rounds close without the victim. After the cure, it takes part again. */
   private void theRunGoesOnWithoutTheVictim(String id, Runnable fault, Runnable cure)
       throws Exception {
-    RunDefinition run = define(id, 8, TWO_OF_THREE);
+    RunDefinition run = define(id, 6, TWO_OF_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(2);
+      agent.play(1);
       agent.awaitOthers();
       fault.run();
       agent.play(2);

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class DemoProcessTest {
 
-  private static final int ROUNDS = 24;
+  private static final int ROUNDS = 14;
 
   @TempDir private Path temporary;
 
@@ -41,7 +41,7 @@ class DemoProcessTest {
     Path report = temporary.resolve("report.json");
 
     JavaProcess killed = start(data, directory, report);
-    killed.awaitLine("round 4 of 23: ");
+    killed.awaitLine("round 2 of 13: ");
     killed.kill();
     assertThat(report).doesNotExist();
 

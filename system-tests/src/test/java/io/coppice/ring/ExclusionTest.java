@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(SharedRing.class)
 class ExclusionTest {
 
-  private static final int ROUNDS = 6;
+  private static final int ROUNDS = 5;
 
   @Test
   void anExcludedAgentTakesNoFurtherPart(LocalRing ring) throws Exception {

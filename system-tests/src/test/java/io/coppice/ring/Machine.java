@@ -17,6 +17,11 @@ import java.util.Map;
  */
 final class Machine implements AutoCloseable {
 
+  /** Tests are too short for Java's optimising compiler, and for an archive of classes. */
+  private static final String JAVA_OPTIONS =
+      "-XX:TieredStopAtLevel=1 -XX:-AutoCreateSharedArchive"
+          + " -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote";
+
   private final Path directory;
   private final Path coppice;
   private final Map<String, String> environment;
@@ -76,8 +81,7 @@ final class Machine implements AutoCloseable {
               .directory(directory.toFile())
               .redirectErrorStream(true)
               .redirectOutput(output.toFile());
-      // Tests are too short for Java's optimising compiler.
-      builder.environment().put("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1");
+      builder.environment().put("COPPICE_JAVA_OPTS", JAVA_OPTIONS);
       builder.environment().putAll(environment);
       try {
         process = builder.start();

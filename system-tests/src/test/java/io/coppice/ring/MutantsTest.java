@@ -41,9 +41,9 @@ import org.junit.jupiter.api.io.TempDir;
 class MutantsTest {
 
   /** Enough rounds that the run is far from its end when it has to wait. */
-  private static final int ROUNDS = 30;
+  private static final int ROUNDS = 20;
 
-  private static final int BETWEEN_WRITES = 6;
+  private static final int BETWEEN_WRITES = 3;
   private static final int WHILE_THE_RUN_WAITS = 20_000;
   private static final int WHILE_IT_GOES_ON = 500;
   private static final int PER_READER = 10_000;

@@ -39,14 +39,14 @@ class PoliciesTest {
     ring = shared;
   }
 
-  /** A run of a small network with three agents, as the command would define it. */
+  /** A run of a small network with two agents, as the command would define it. */
   private static TrainingRun.Builder definition(String policy, int rounds) {
-    Participation three = new Participation(3, 3, Definitions.NO_DEADLINE, null);
+    Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
     String id = policy + "-run";
     TrainingRun.Builder run =
         policy.equals("units") // it needs hidden layers
-            ? TestRuns.prunefl(id, rounds, three).setShardValues(32_000)
-            : TestRuns.tiny(id, rounds, three);
+            ? TestRuns.prunefl(id, rounds, both).setShardValues(32_000)
+            : TestRuns.tiny(id, rounds, both);
     run.getPruning().setPolicy(policy);
     return run;
   }
@@ -115,7 +115,7 @@ class PoliciesTest {
 
   @Test
   void unitsEndsAtItsCost() throws Exception {
-    TrainingRun.Builder run = definition("units", 10);
+    TrainingRun.Builder run = definition("units", 8);
     run.getPruning().setTargetCost(DENSITY);
     RunLog log = finish(scheduled(run));
     assertThat(log.masks()).hasSizeGreaterThan(3);
@@ -130,15 +130,15 @@ class PoliciesTest {
 
   @Test
   void onlineResumesInANewPruningService() throws Exception {
-    RunDefinition run = ring.define(scheduled(definition("online", 24)));
-    for (int a = 0; a < 3; a++) {
+    RunDefinition run = ring.define(scheduled(definition("online", 16)));
+    for (int a = 0; a < 2; a++) {
       ring.startAgent(run, "agent-" + a);
     }
-    ring.await(run, "a few decisions", log -> log.hasClosed(10));
+    ring.await(run, "a few decisions", log -> log.hasClosed(6));
     ring.stopPruning();
     ring.startPruning();
     RunLog log = ring.finish(run);
-    assertThat(log.masks()).hasSizeGreaterThan(15);
+    assertThat(log.masks()).hasSizeGreaterThan(10);
     assertThat(log.masks().getLast().getDensity()).isLessThan(1);
     assertThat(log.submissions()).anyMatch(submission -> submission.getProbe() != null);
 

@@ -9,7 +9,6 @@ import io.coppice.agent.Budget;
 import io.coppice.agent.PrivacyDemand;
 import io.coppice.audit.Owner;
 import io.coppice.audit.Verification;
-import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
@@ -35,18 +34,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Private runs, in which agents blind and keepers unblind. The rest of the ring is that of open
- * runs. Some of these runs never finish, so they have their own ring. {@link RelayedRunTest} has a
- * whole run with PruneFL.
+ * runs. {@link RelayedRunTest} has a whole run with PruneFL.
  */
+@ExtendWith(SharedRing.class)
 class PrivateRunTest {
 
   private static LocalRing ring;
@@ -55,20 +53,13 @@ class PrivateRunTest {
   @TempDir private Path memory;
 
   @BeforeAll
-  static void open(@TempDir Path streams) throws Exception {
-    ring =
-        new LocalRing(
-            SharedRing.first(600, Split.TRAIN), SharedRing.first(100, Split.TEST), streams);
-  }
-
-  @AfterAll
-  static void close() {
-    ring.close();
+  static void open(LocalRing shared) {
+    ring = shared;
   }
 
   @AfterEach
-  void stopKeepers() {
-    ring.stopKeepers();
+  void tidyUp() throws InterruptedException {
+    ring.tidyUp();
   }
 
   /** A definition may leave out all classes but a rare one. The sum would show its few people. */
@@ -123,9 +114,6 @@ class PrivateRunTest {
     AgentRunner spent = startOwned(twin, four).getFirst();
     ring.await("the budget is spent", spent::isRefused);
     assertThat(spent.fault().orElseThrow()).contains("Together with noisy that is 12.3");
-    for (RunDefinition run : Stream.concat(subsets.stream(), Stream.of(twin)).toList()) {
-      ring.kafka().command(run.id(), RunAction.FINISH, "", "");
-    }
   }
 
   private RunDefinition without(
@@ -179,17 +167,16 @@ class PrivateRunTest {
 
   @Test
   void runWaitsForAMissingKeeper() throws Exception {
-    RunDefinition run = small("keeper-away", 4, 3, "agent-0", "agent-1", "agent-2");
+    RunDefinition run = small("keeper-away", 3, 3, "agent-0", "agent-1", "agent-2");
     ring.startKeepers(partners, memory);
     ring.startAgent(run, "agent-0");
     ring.startAgent(run, "agent-1");
     try (PrivateAgent agent = new PrivateAgent(ring, run, "agent-2")) {
       agent.answer(0);
-      agent.answer(1);
-      ring.await(run, "round 1 is closed", log -> log.hasClosed(1));
+      ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
       ring.stopKeeper("west");
-      agent.answer(2);
-      awaitUnblinding(run, 2);
+      agent.answer(1);
+      awaitUnblinding(run, 1);
       ring.stopAggregator();
       ring.deleteAggregatorState();
       ring.startAggregator();
@@ -199,7 +186,7 @@ class PrivateRunTest {
           "the other keepers have answered",
           () -> OpenRound.read(ring.kafka(), view).orElseThrow().missing().equals(Set.of("west")));
       ring.startKeeper(partners, "west", memory);
-      agent.answer(3);
+      agent.answer(2);
       assertThat(ring.finish(run).closed()).allMatch(closed -> closed.getVoided() == 0);
     }
   }
@@ -254,7 +241,6 @@ class PrivateRunTest {
       assertThat(RunView.of(ring.kafka(), List.of(run)).getFirst().standing())
           .isEqualTo(RunView.Standing.VOID);
     }
-    List.of("agent-0", "agent-1", "agent-2").forEach(ring::stopAgent);
   }
 
   /** The keeper's private keys do not match the log, so it subtracts the wrong random numbers. */
@@ -286,8 +272,6 @@ class PrivateRunTest {
           .containsExactly(false, false, true);
       assertThat(ring.verify(run).violation()).isEmpty();
     }
-    ring.stopAgent("agent-0");
-    ring.stopAgent("agent-1");
   }
 
   @Test

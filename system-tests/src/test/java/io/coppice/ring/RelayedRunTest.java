@@ -126,8 +126,8 @@ class RelayedRunTest {
         .hasMessageStartingWith(
             "The proxy localhost:%d wants another user and password".formatted(proxy.port()));
     useRelay();
-    RunDefinition run = start(TestRuns.tiny("relayed", 5, EVERYBODY), memory);
-    for (int round = 0; round < 3; round++) {
+    RunDefinition run = start(TestRuns.tiny("relayed", 4, EVERYBODY), memory);
+    for (int round = 0; round < 2; round++) {
       int closed = round;
       ring.await(run, "round " + closed + " is closed", log -> log.hasClosed(closed));
       proxy.cut();
@@ -135,7 +135,7 @@ class RelayedRunTest {
     relay.close();
     relay = startRelay();
     RunLog log = ring.finish(run);
-    assertThat(log.closed()).hasSize(5).allMatch(closed -> closed.getVoided() == 0);
+    assertThat(log.closed()).hasSize(4).allMatch(closed -> closed.getVoided() == 0);
     assertThat(log.aggregates()).anyMatch(aggregate -> aggregate.getValues().getFloat(0) != 0);
     assertThat(log.rejectionsOf("agent-0")).isEmpty();
     assertThat(proxy.tunnels()).isGreaterThan(3);

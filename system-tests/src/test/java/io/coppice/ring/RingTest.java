@@ -173,12 +173,12 @@ class RingTest {
   void servicesAreReplacedDuringARun() throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.tiny("replaced", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("replaced", 6, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .build());
     ring.startAgent(run, "agent-0");
     ring.startAgent(run, "agent-1");
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(2);
+      agent.play(1);
       agent.awaitOthers();
       ring.stopPruning();
       ring.startPruning();

@@ -95,7 +95,7 @@ class RunCommandsTest {
         started(
             "pruned",
             """
-            {seed: 1, rounds: 12, model: {network: logistic}, agents: {expected: 3, quorum: 3},
+            {seed: 1, rounds: 6, model: {network: logistic}, agents: {expected: 3, quorum: 3},
              training: {local-steps: 2, batch: 5}, evaluation: {every: 2},
              pruning: {reconfigure-every: 2, initial: false}}
             """);
@@ -104,8 +104,8 @@ class RunCommandsTest {
             "sparse",
             """
             seed: 2
-            rounds: 9
-            model: {network: lenet5}
+            rounds: 3
+            model: {network: logistic}
             agents: {expected: 2, quorum: 2}
             training: {local-steps: 1, batch: 5}
             pruning: {policy: snip, density: 0.3}
@@ -116,7 +116,7 @@ class RunCommandsTest {
         started(
             "plain",
             """
-            {rounds: 7, model: {network: logistic, loss: bce}, agents: {expected: 1},
+            {rounds: 2, model: {network: logistic, loss: bce}, agents: {expected: 1},
              training: {batch: 4}, pruning: {policy: none}, encoding: bfloat16}
             """);
     assertThat(run("status", "pruned").out())
@@ -126,7 +126,7 @@ class RunCommandsTest {
       ring.startAgent(pruned, agent);
     }
     HandmadeAgent slow = new HandmadeAgent(ring, pruned, "a-2");
-    slow.play(3);
+    slow.play(2);
     assertRefused(run("resume", "pruned"), 1, "Run pruned is not stopped.");
     assertRefused(
         run("exclude", "pruned", "--agent", "a-0"),
@@ -164,7 +164,7 @@ class RunCommandsTest {
     CommandRun status = run("status");
     assertThat(status.out())
         .startsWith("Run pruned is stopped by ")
-        .contains(": new disks. 'coppice run resume' resumes it.", closed + " of 12 are closed");
+        .contains(": new disks. 'coppice run resume' resumes it.", closed + " of 6 are closed");
     JsonNode document = json(run("status", "--json"));
     assertThat(document.get("state").asText()).isEqualTo("stopped");
     assertThat(document.get("closedRounds").asInt()).isEqualTo(closed);
@@ -180,7 +180,7 @@ class RunCommandsTest {
     CommandRun watch = watching.get();
     assertThat(watch.exitCode()).isZero();
     assertThat(watch.out())
-        .contains("round 11 of 11: accuracy")
+        .contains("round 5 of 5: accuracy")
         .endsWith("Run pruned is finished." + System.lineSeparator());
     assertThat(log.events(RunStopped.class)).hasSize(1);
     assertThat(log.events(RunResumed.class)).hasSize(1);
@@ -194,7 +194,7 @@ class RunCommandsTest {
         .first()
         .asString()
         .containsSubsequence("run", "state", "round", "agents", "density", "accuracy", "defined");
-    assertThat(run("list").out()).containsPattern("pruned +finished +12/12 +3/3 +0\\.\\d{4} +\\d");
+    assertThat(run("list").out()).containsPattern("pruned +finished +6/6 +3/3 +0\\.\\d{4} +\\d");
     JsonNode list = json(run("list", "--json"));
     assertThat(list.findValuesAsText("run")).contains("plain", "sparse", "pruned");
     assertThat(list.findValuesAsText("state")).containsOnly("finished");

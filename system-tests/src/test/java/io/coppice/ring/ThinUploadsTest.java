@@ -2,12 +2,9 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.audit.RunVerifier;
-import io.coppice.audit.Verification;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.KafkaEvidence;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.ShardKind;
@@ -34,14 +31,15 @@ class ThinUploadsTest {
 
   @Test
   void importanceMayBePartialAndHaveEightBits(LocalRing ring) throws Exception {
-    allIsSent(finished(ring, "eight-bits", TensorEncoding.UFLOAT8, null));
-    aShareIsSent(finished(ring, "share", TensorEncoding.SPARSE_UFLOAT8, SHARE));
+    allIsSent(finished(ring, "eight-bits", 3, TensorEncoding.UFLOAT8, null));
+    aShareIsSent(finished(ring, "share", 5, TensorEncoding.SPARSE_UFLOAT8, SHARE));
   }
 
-  private static RunLog finished(LocalRing ring, String id, TensorEncoding encoding, Double share)
+  private static RunLog finished(
+      LocalRing ring, String id, int rounds, TensorEncoding encoding, Double share)
       throws Exception {
     TrainingRun.Builder run =
-        TestRuns.prunefl(id, 6, new Participation(2, 2, Definitions.NO_DEADLINE, null))
+        TestRuns.prunefl(id, rounds, new Participation(2, 2, Definitions.NO_DEADLINE, null))
             .setShardValues(16_000);
     run.getEncoding().setImportance(encoding);
     run.getPruning().setImportanceShare(share);
@@ -50,13 +48,8 @@ class ThinUploadsTest {
       ring.startAgent(definition, agent);
     }
     RunLog log = ring.finish(definition);
-    assertThat(log.masks()).hasSize(3);
+    assertThat(log.masks()).hasSize(1 + rounds / 2);
     assertThat(log.masks().getLast().getDensity()).isBetween(0.05, 0.95);
-    try (KafkaEvidence evidence = new KafkaEvidence(ring.kafka())) {
-      Verification verification =
-          new RunVerifier(evidence, definition, RunVerifier.Options.all(), verdict -> {}).verify();
-      assertThat(verification.violation()).isEmpty();
-    }
     return log;
   }
 

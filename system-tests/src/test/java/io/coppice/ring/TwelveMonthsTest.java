@@ -1,6 +1,7 @@
 package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.coppice.console.CommandRun;
 import io.coppice.learning.export.OnnxFile;
@@ -140,11 +141,18 @@ class TwelveMonthsTest {
           Await.pause(Duration.ofSeconds(1)); // each status opens several connections
           return command("run status", run).contains(text);
         },
-        () -> command("run status", run) + joins.values().stream().map(Command::output).toList());
+        () -> situation(run));
+  }
+
+  private String situation(String run) {
+    return command("run status", run) + joins.values().stream().map(Command::output).toList();
   }
 
   private void awaitEnd(String run) {
-    awaitStatus(run, "Run " + run + " is finished");
+    assertThat(
+            assertTimeoutPreemptively(
+                Await.LIMIT, () -> command("run watch", run), () -> situation(run)))
+        .contains("Run " + run + " is finished");
     Await.until(
         run + " verifies",
         () -> attempt("audit verify", run).exitCode() == 0,
@@ -188,7 +196,7 @@ class TwelveMonthsTest {
     join(west);
     joins.values().forEach(join -> join.await("Ready."));
     operator.run(
-        "run start --run tumours-1 --data test.csv --model logistic --rounds 12 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
+        "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
             .split(" "));
     awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
     joins.get(east).await("mean texture");
