@@ -124,11 +124,7 @@ public final class Mask {
 
   /** Number of active weights of all layers. */
   public int kept() {
-    int sum = 0;
-    for (int count : kept) {
-      sum += count;
-    }
-    return sum;
+    return Arrays.stream(kept).sum();
   }
 
   /** Active weights plus the parameters that cannot be pruned: the number of active values. */

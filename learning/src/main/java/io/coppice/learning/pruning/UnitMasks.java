@@ -36,7 +36,11 @@ public record UnitMasks(Units units, ParameterLayout layout) {
 
   /** The units that any active weight reads, and those that are never cut. */
   public BitSet active(Mask mask) {
-    BitSet active = fixed();
+    BitSet active = new BitSet();
+    units.groups().stream()
+        .filter(Units.Group::fixed)
+        .flatMapToInt(group -> Arrays.stream(group.units()))
+        .forEach(active::set);
     for (int l = 0; l < layout.prunable().size(); l++) {
       Units.Layer layer = layer(layout.prunable().get(l));
       BitSet bits = mask.bits(l);
@@ -55,15 +59,6 @@ public record UnitMasks(Units units, ParameterLayout layout) {
         .filter(layer -> layer.name().equals(weight.layer()))
         .findFirst()
         .orElseThrow();
-  }
-
-  private BitSet fixed() {
-    BitSet fixed = new BitSet();
-    units.groups().stream()
-        .filter(Units.Group::fixed)
-        .flatMapToInt(group -> Arrays.stream(group.units()))
-        .forEach(fixed::set);
-    return fixed;
   }
 
   /** The mask that cuts all other units. */
