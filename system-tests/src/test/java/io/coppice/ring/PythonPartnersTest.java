@@ -77,7 +77,7 @@ class PythonPartnersTest {
   @BeforeAll
   static void needPackage() {
     if (!Files.isExecutable(PYTHON)) {
-      abort("This test needs the Python package: run python/check.");
+      abort("This test needs the Python package: run python/install.");
     }
   }
 
