@@ -29,10 +29,10 @@ import org.apache.kafka.common.protocol.ApiKeys;
 import org.junit.jupiter.api.Test;
 
 /**
- * Faults of agents and of their connections. They affect the others in the same way with any number
+ * Faults of one agent and of its connection. They affect the others in the same way with any number
  * of services.
  */
-class AgentFaultsTest extends FaultScenarios {
+class SingleAgentFaultsTest extends FaultScenarios {
 
   private static final String VICTIM = "agent-1";
 
@@ -42,7 +42,7 @@ class AgentFaultsTest extends FaultScenarios {
   /** Long for a round, but short compared with a clock that is an hour wrong. */
   private static final long TWO_MINUTES = 120_000;
 
-  AgentFaultsTest() {
+  SingleAgentFaultsTest() {
     super(1, 1, 1, ProcessRing.VICTIM);
   }
 
