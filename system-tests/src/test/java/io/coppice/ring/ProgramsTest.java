@@ -15,12 +15,14 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Uses every program like an operator: a process with options, a port, signals and an exit code.
  */
+@Tag("slow")
 class ProgramsTest {
 
   private static EmbeddedCluster cluster;

@@ -25,6 +25,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -138,6 +139,7 @@ class RingTest {
   }
 
   @Test
+  @Tag("slow") // it waits for a deadline
   void runContinuesWithoutADeadAgentAndAcceptsLateOnes() throws Exception {
     RunDefinition run =
         ring.define(TestRuns.tiny("leaving", 8, new Participation(4, 3, 10_000L, null)).build());
