@@ -196,7 +196,7 @@ class TwelveMonthsTest {
     join(west);
     joins.values().forEach(join -> join.await("Ready."));
     operator.run(
-        "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --density 0.3 --set pruning.reconfigure-every=2 --set evaluation.every=2"
+        "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --density 0.3 --set pruning.max-decrease=0.6 --set pruning.reconfigure-every=2 --set evaluation.every=2"
             .split(" "));
     awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
     joins.get(east).await("mean texture");
