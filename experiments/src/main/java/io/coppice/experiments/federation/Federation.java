@@ -343,7 +343,7 @@ public final class Federation implements AutoCloseable {
   /** Stops everything, at points where nothing is half-written. */
   @Override
   public void close() {
-    // Side by side, because each waits for its last poll.
+    // In parallel, because each waits for its last poll.
     started.parallelStream().forEach(service -> Utils.closeQuietly(service, "a service"));
     cluster.ifPresent(last -> Utils.closeQuietly(last, "the broker"));
   }

@@ -53,7 +53,7 @@ interface VectorRuns extends Kernels {
   @Override
   default void addProduct(
       Rows factors, int rows, int[] starts, int count, float[] in, int p, Rows sums, int length) {
-    // Side by side, the runs' pieces stay in the cache and need no checks of their bounds.
+    // In one array, the runs' pieces stay in the cache and need no checks of their bounds.
     float[] pieces = new float[count * 2 * L];
     for (int first = 0; first < rows; first += ROWS_A_BLOCK) {
       int last = Math.min(first + ROWS_A_BLOCK, rows) - 1;

@@ -195,7 +195,7 @@ public final class Mask {
         });
   }
 
-  /** Active parameters side by side: they start at {@code from}, their values at {@code at}. */
+  /** Contiguous active parameters: they start at {@code from}, their values at {@code at}. */
   private interface Run {
     void take(int from, int at, int length);
   }
