@@ -39,7 +39,7 @@ final class DemoCommand extends Subcommand {
         .run();
   }
 
-  /** Only the usual demo ends early: other settings may need many rounds before they gain. */
+  /** Only the usual demo is short: other settings may need many rounds before they gain. */
   private RunDraft draft() {
     RunDraft draft = RunOptions.draft(spec);
     boolean isUsual =
@@ -47,7 +47,7 @@ final class DemoCommand extends Subcommand {
             .allMatch(option -> option.longestName().matches("--(seed|dir|port|report)"));
     return isUsual
         ? draft
-            .orElse("evaluation.patience", "10")
+            .orElse("rounds", "50") // steps shrink over the rounds, so the model settles by then
             .orElse("pruning.importance", "last-round")
             .orElse("pruning.initial.decide-every", "10")
         : draft;

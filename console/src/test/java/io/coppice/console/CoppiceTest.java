@@ -84,14 +84,14 @@ class CoppiceTest {
 
   @Test
   @Tag("slow")
-  void theDemoEndsWhenItsModelStalls() {
+  void theDemoEndsWithAnAccurateModel() {
     System.setProperty("coppice.home", ".."); // the digits are in the project's directory
     CommandRun run = CommandRun.of("demo", "--dir", temporary.toString());
     System.clearProperty("coppice.home");
     assertThat(run.exitCode()).as(run.err()).isZero();
     assertThat(run.out())
-        .containsSubsequence("no better accuracy", "Verified: ")
-        .containsPattern("After \\d\\d rounds: accuracy 0.9[6-9]");
+        .containsSubsequence("After 50 rounds", "Verified: ")
+        .containsPattern("After 50 rounds: accuracy 0.9[6-9]");
   }
 
   @Test
