@@ -20,6 +20,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
 
@@ -173,17 +174,18 @@ public final class Coppice implements Callable<Integer> {
   }
 
   private static String sentence(CommandLine.ParameterException failure, String[] args) {
+    CommandSpec command = failure.getCommandLine().getCommandSpec();
     if (failure instanceof CommandLine.MaxValuesExceededException
         || failure instanceof CommandLine.OverwrittenOptionException) {
       Set<String> seen = new HashSet<>();
       for (String arg : args) {
         String name = arg.split("=", 2)[0];
-        if (name.startsWith("--") && !name.equals("--set") && !seen.add(name)) {
+        OptionSpec option = command.optionsMap().get(name);
+        if (option != null && !option.isMultiValue() && !seen.add(option.longestName())) {
           return "Option '" + name + "' appears more than once.";
         }
       }
     }
-    CommandSpec command = failure.getCommandLine().getCommandSpec();
     if (failure instanceof CommandLine.UnmatchedArgumentException unmatched
         && !unmatched.isUnknownOption()) {
       String word = unmatched.getUnmatched().getFirst();

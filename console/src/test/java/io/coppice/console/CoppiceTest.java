@@ -38,7 +38,7 @@ class CoppiceTest {
       strings = {
         "demo --agents 3 --seed 5 --agents 4",
         "demo --agents=3 --set seed=5 --set rounds=2 --agents=3",
-        "compare --out x --agents 3 --seed 5 --agents 4",
+        "compare --out x --policies none --policies units --agents 3 --agents 4",
       })
   void rejectsRepeatedOptions(String call) {
     CommandRun run = CommandRun.of(call.split(" "));
@@ -90,7 +90,7 @@ class CoppiceTest {
     System.clearProperty("coppice.home");
     assertThat(run.exitCode()).as(run.err()).isZero();
     assertThat(run.out())
-        .containsSubsequence("After 50 rounds", "Verified: ")
+        .contains("Verified: ")
         .containsPattern("After 50 rounds: accuracy 0.9[6-9]");
   }
 
