@@ -73,8 +73,7 @@ public final class UnitPruning implements MaskPolicy {
         target == null ? "none" : target);
     checkArgument(
         run.getRounds() >= LEAST_ROUNDS,
-        "Policy units decides %d times, so the run needs at least %d rounds, not %d.",
-        DECISIONS,
+        "Policy units cuts in several steps, so the run needs at least %d rounds, not %d.",
         LEAST_ROUNDS,
         run.getRounds());
     checkArgument(

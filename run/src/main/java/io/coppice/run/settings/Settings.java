@@ -290,7 +290,10 @@ public final class Settings {
                   "How the mask changes; none is conventional federated learning")
               .alwaysShown(),
           Setting.of(
-              "pruning.reconfigure-every", atLeast(1), "25", "Rounds between two mask decisions"),
+              "pruning.reconfigure-every",
+              atLeast(1),
+              "25",
+              "Rounds between two mask decisions of prunefl; units cuts at once with 1, and ignores other values"),
           Setting.of(
               "pruning.max-decrease",
               number("a number from 0 to below 1", x -> x >= 0 && x < 1),
