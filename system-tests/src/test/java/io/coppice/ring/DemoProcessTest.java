@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class DemoProcessTest {
 
-  private static final int ROUNDS = 14;
+  private static final int ROUNDS = 24;
 
   @TempDir private Path temporary;
 
@@ -41,7 +41,7 @@ class DemoProcessTest {
     Path report = temporary.resolve("report.json");
 
     JavaProcess killed = start(data, directory, report);
-    killed.awaitLine("round 2 of 13: ");
+    killed.awaitLine("round 4 of 23: ");
     killed.kill();
     assertThat(report).doesNotExist();
 
@@ -63,7 +63,7 @@ class DemoProcessTest {
   }
 
   /**
-   * Runs the demo twice in a file system of 45 MB that grows in between, and that nobody else sees.
+   * Runs the demo twice in a file system of 60 MB that grows in between, and that nobody else sees.
    */
   @Test
   void fullDiskEndsTheDemoWithASentenceAndLosesNothing() throws Exception {
@@ -97,7 +97,7 @@ class DemoProcessTest {
     List<String> command =
         new ArrayList<>(
             List.of("env", "unshare", "--user", "--map-root-user", "--mount", "sh", "-c"));
-    command.add("mount -t tmpfs -o size=45m none \"$0\" || exit; " + script);
+    command.add("mount -t tmpfs -o size=60m none \"$0\" || exit; " + script);
     command.add(directory.toString());
     command.addAll(arguments);
     return new ProcessBuilder(command);

@@ -134,7 +134,7 @@ class SingleAgentFaultsTest extends FaultScenarios {
   /** After the fault, rounds close without the victim. After the cure, it takes part again. */
   private void theRunGoesOnWithoutTheVictim(String id, Runnable fault, Runnable cure)
       throws Exception {
-    RunDefinition run = define(id, 6, TWO_OF_THREE);
+    RunDefinition run = define(id, 7, TWO_OF_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       agent.play(1);
       agent.awaitOthers();
