@@ -122,10 +122,6 @@ public record Demo(
             ? "The run is private: nobody can read a single agent's update, only their sum."
             : "The run is open: who reads the log can read every agent's update. --privacy hides"
                 + " them.");
-    int patience = defined.definition().getEvaluation().getPatience();
-    if (patience > 0) {
-      say("It ends early once %d rounds bring no better accuracy.", patience);
-    }
     if (defined.hasNoise()) {
       Protection.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
