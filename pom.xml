@@ -50,7 +50,7 @@
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
 
     <!-- docker/Dockerfile builds without them. -->
-    <compiler.checks>-Xplugin:ErrorProne -XepDisableAllWarnings -XepExcludedPaths:.*/target/.*</compiler.checks>
+    <compiler.checks>-XepDisableAllWarnings</compiler.checks>
 
     <avro.version>1.12.2</avro.version>
     <assertj.version>3.27.7</assertj.version>
@@ -488,6 +488,8 @@
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.15.0</version>
         <configuration>
+          <!-- As a plugin of javac, Error Prone would be loaded again for each module's code and tests. -->
+          <compilerId>javac-with-errorprone</compilerId>
           <parameters>true</parameters>
           <showWarnings>true</showWarnings>
           <compilerArgs>
@@ -498,17 +500,23 @@
             <arg>-XDstringConcat=inline</arg>
             <arg>-XDcompilePolicy=simple</arg>
             <arg>--should-stop=ifError=FLOW</arg>
+            <arg>-XepExcludedPaths:.*/target/.*</arg>
             <arg>${compiler.checks}</arg>
           </compilerArgs>
           <annotationProcessorPathsUseDepMgmt>true</annotationProcessorPathsUseDepMgmt>
-          <annotationProcessorPaths>
-            <path>
-              <groupId>com.google.errorprone</groupId>
-              <artifactId>error_prone_core</artifactId>
-              <version>${errorprone.version}</version>
-            </path>
-          </annotationProcessorPaths>
         </configuration>
+        <dependencies>
+          <dependency>
+            <groupId>org.codehaus.plexus</groupId>
+            <artifactId>plexus-compiler-javac-errorprone</artifactId>
+            <version>2.16.2</version>
+          </dependency>
+          <dependency>
+            <groupId>com.google.errorprone</groupId>
+            <artifactId>error_prone_core</artifactId>
+            <version>${errorprone.version}</version>
+          </dependency>
+        </dependencies>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

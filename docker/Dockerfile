@@ -17,7 +17,7 @@ RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing
       arm64) platform=linux-arm64 other=linux-x86_64 ;; \
       *) echo "Coppice does not run on $TARGETARCH: take amd64 or arm64." >&2; exit 1 ;; \
     esac && \
-    sh mvnw --batch-mode --no-transfer-progress package -pl console -am -DskipTests -Dcompiler.checks=-nowarn \
+    sh mvnw --batch-mode --no-transfer-progress package -pl console -am -DskipTests -Dcompiler.checks=-XepDisableAllChecks \
       -P "$platform,!$other" -Djavacpp.platform=$platform && \
     mkdir /built && mv console/target/lib console/target/coppice-console-*.jar keeper/target/class-path /built
 
