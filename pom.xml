@@ -86,8 +86,12 @@
     <tests.leave-out>slow</tests.leave-out>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
+    <!-- Java collects the whole heap each time that one of its parts has to grow. Only Linux has such pages. -->
+    <test.jvm.memory>-Xms1g -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off</test.jvm.memory>
     <!-- JVMs for the system tests. The fast ones wait a third of their time; the slow ones keep two cores busy. -->
     <test.forks>3</test.forks>
+    <!-- Otherwise, the order of files decides, and the longest class may come last, in one fork alone. -->
+    <surefire.runOrder>reversealphabetical</surefire.runOrder>
     <!-- Most tests are too short for Java's optimising compiler. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
     <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic. -->
@@ -524,7 +528,7 @@
         <version>3.5.6</version>
         <configuration>
           <!-- Every JVM would check the same libraries' bytecode again. -->
-          <argLine>${test.jvm.args} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote ${test.jvm.compiler}</argLine>
+          <argLine>${test.jvm.args} ${test.jvm.memory} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote ${test.jvm.compiler}</argLine>
           <groups>${tests.run}</groups>
           <excludedGroups>${tests.leave-out}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
@@ -679,8 +683,6 @@
         <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
         <test.forks>2</test.forks>
         <spotless.check.skip>true</spotless.check.skip>
-        <!-- Otherwise, the order of files decides, and the longest class may come last, in one fork alone. -->
-        <surefire.runOrder>reversealphabetical</surefire.runOrder>
       </properties>
     </profile>
   </profiles>

@@ -126,4 +126,14 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>faults</id>
+      <properties>
+        <!-- A million records are worth Java's optimising compiler. -->
+        <test.jvm.compiler/>
+      </properties>
+    </profile>
+  </profiles>
 </project>
