@@ -52,9 +52,6 @@ public final class AggregatorService implements Service {
 
   private static final int FETCH_BYTES = 8 << 20;
 
-  /** A thread cannot ring alarms or take over work while it waits for records. */
-  private static final Duration POLL_TIME = Duration.ofMillis(20);
-
   /** With Kafka's default of 45 s, a dead instance would stop its runs for that long. */
   private static final Duration SESSION_TIMEOUT = Duration.ofSeconds(10);
 
@@ -129,7 +126,6 @@ public final class AggregatorService implements Service {
     // Users may switch exactly-once off, to measure its cost.
     settings.putIfAbsent(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
     settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, config.commitInterval().toMillis());
-    settings.put(StreamsConfig.POLL_MS_CONFIG, POLL_TIME.toMillis());
     settings.put(StreamsConfig.NUM_STANDBY_REPLICAS_CONFIG, config.standbyReplicas());
     settings.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, -1); // the broker's default
     settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0L);

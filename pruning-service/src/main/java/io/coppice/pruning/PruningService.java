@@ -118,7 +118,7 @@ public final class PruningService extends RunService {
 
     @Override
     public void run() {
-      Map<String, Object> settings = log.cluster().reader();
+      Map<String, Object> settings = log.cluster().forFollowing().reader();
       settings.put("group.id", log.cluster().topicPrefix() + "pruning-service");
       settings.put("auto.offset.reset", "earliest");
       settings.putIfAbsent("session.timeout.ms", SESSION_TIMEOUT_MILLIS);

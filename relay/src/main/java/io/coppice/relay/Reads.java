@@ -55,16 +55,7 @@ final class Reads implements AutoCloseable {
    */
   Reads(ClusterConfig cluster, Consumer<Entry> news, Counter failures) {
     // Kafka's client reads ahead. At the end of a partition, its next user would wait for that.
-    Map<String, String> hasty = new HashMap<>(cluster.clientProperties());
-    hasty.put("fetch.max.wait.ms", "1");
-    this.kafka =
-        Transport.of(
-            new ClusterConfig(
-                cluster.bootstrapServers(),
-                cluster.registryUrl(),
-                cluster.topicPrefix(),
-                hasty,
-                Map.of()));
+    this.kafka = Transport.of(cluster.withFetchWait(1));
     for (int r = 0; r < READERS; r++) {
       readers.add(Optional.empty());
     }
@@ -89,7 +80,7 @@ final class Reads implements AutoCloseable {
             new Supervised.Work() {
               @Override
               public void run() {
-                try (RecordSource source = Transport.of(cluster).source()) {
+                try (RecordSource source = Transport.of(cluster.forFollowing()).source()) {
                   tail.follow(source, news, () -> stopped);
                 }
               }

@@ -25,6 +25,8 @@ public record ClusterConfig(
   /** The size of a producer's batches: several shards of a model. */
   public static final int BATCH_BYTES = 1 << 20;
 
+  private static final String FETCH_WAIT = "fetch.max.wait.ms";
+
   public ClusterConfig {
     clientProperties = Map.copyOf(clientProperties);
     registryProperties = Map.copyOf(registryProperties);
@@ -47,6 +49,23 @@ public record ClusterConfig(
     return settings;
   }
 
+  /**
+   * The same for readers that stay at the end of the same partitions. New records reach them at
+   * once, but any other request waits for the open fetch. They wake the broker a fifth as often.
+   */
+  public ClusterConfig forFollowing() {
+    // All users of a relay share one login, which another configuration would not find.
+    return isRelayed() || clientProperties.containsKey(FETCH_WAIT) ? this : withFetchWait(500);
+  }
+
+  /** The same with another limit for how long a broker holds a fetch that finds no records. */
+  public ClusterConfig withFetchWait(int millis) {
+    Map<String, String> changed = new LinkedHashMap<>(clientProperties);
+    changed.put(FETCH_WAIT, String.valueOf(millis));
+    return new ClusterConfig(
+        bootstrapServers, registryUrl, topicPrefix, changed, registryProperties);
+  }
+
   /** Settings of a consumer that reads committed records from given offsets, without a group. */
   public Map<String, Object> reader() {
     Map<String, Object> settings = kafka();
@@ -56,7 +75,7 @@ public record ClusterConfig(
     settings.put("allow.auto.create.topics", false);
     settings.put("max.partition.fetch.bytes", Topic.MAX_RECORD_BYTES);
     settings.put("fetch.max.bytes", 2 * Topic.MAX_RECORD_BYTES);
-    settings.putIfAbsent("fetch.max.wait.ms", 100);
+    settings.putIfAbsent(FETCH_WAIT, 100);
     return settings;
   }
 

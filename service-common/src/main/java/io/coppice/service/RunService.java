@@ -156,7 +156,7 @@ public abstract class RunService implements Service {
 
     @Override
     public void run() {
-      try (LogReader reader = new LogReader(log.cluster())) {
+      try (LogReader reader = new LogReader(log.cluster().forFollowing())) {
         int partitions = reader.partitions(Topic.RUNS);
         reader.followFromStart(Topic.RUNS);
         while (!stopped) {
