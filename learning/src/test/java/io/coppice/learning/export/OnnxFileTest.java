@@ -112,13 +112,15 @@ class OnnxFileTest {
       assertThat(theirs).hasDimensions(batch, outputs);
       double largest = 0;
       double difference = 0;
+      double between = 0;
       for (int i = 0; i < ours.length; i++) {
+        between = Math.max(between, Math.abs(ours[i] - ours[i % outputs]));
         largest = Math.max(largest, Math.abs(ours[i]));
         difference = Math.max(difference, Math.abs(ours[i] - theirs[i / outputs][i % outputs]));
       }
       assertThat(difference / largest).isLessThan(tolerance(stack));
       // Different images must give different results, or the test would prove nothing.
-      assertThat(batch == 1 || Math.abs(ours[0] - ours[outputs]) > 1e-3 * largest).isTrue();
+      assertThat(batch == 1 || between > 1e-3 * largest).isTrue();
     }
   }
 

@@ -10,7 +10,7 @@ import io.coppice.learning.nn.Loss;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Random;
+import java.util.SplittableRandom;
 
 /** Untrained models in which every parameter affects the logits. */
 final class TestModels {
@@ -34,7 +34,7 @@ final class TestModels {
 
   /** Keeps a different share of the weights in each layer, from a tenth to nine tenths. */
   static Mask mask(ParameterLayout layout, long seed) {
-    Random random = new Random(seed);
+    SplittableRandom random = new SplittableRandom(seed);
     List<BitSet> layers = new ArrayList<>();
     for (ParameterTensor weight : layout.prunable()) {
       double density = 0.1 + 0.8 * random.nextDouble();
@@ -53,7 +53,7 @@ final class TestModels {
    * every channel. Pruned weights are not 0.
    */
   static float[] parameters(ParameterLayout layout, Mask mask, long seed) {
-    Random random = new Random(seed + 1);
+    SplittableRandom random = new SplittableRandom(seed + 1);
     float[] parameters = new float[layout.size()];
     int layer = 0;
     for (ParameterTensor tensor : layout.tensors()) {

@@ -153,12 +153,17 @@ class ArchitectureTest {
     return IntStream.range(tensor.offset(), tensor.end()).mapToDouble(i -> parameters[i]).toArray();
   }
 
-  /** Mean and deviation of n normal values are nearly always within 5 / sqrt(n) deviations. */
-  @ParameterizedTest
-  @CsvSource({"conv1, 64, 7", "layer2.0.conv1, 128, 3", "layer4.0.downsample.0, 512, 1"})
-  void resnet18StartsWithANormalDistribution(String layer, int outputs, int kernel) {
+  @Test
+  void resnet18StartsWithANormalDistribution() {
     Architecture resnet = new Architecture("resnet18", 3, 32, 32, 10);
-    double[] values = values(resnet, InitialParameters.of(resnet, 5), layer, Role.WEIGHT);
+    float[] parameters = InitialParameters.of(resnet, 5);
+    assertNormal(values(resnet, parameters, "conv1", Role.WEIGHT), 64, 7);
+    assertNormal(values(resnet, parameters, "layer2.0.conv1", Role.WEIGHT), 128, 3);
+    assertNormal(values(resnet, parameters, "layer4.0.downsample.0", Role.WEIGHT), 512, 1);
+  }
+
+  /** Mean and deviation of n normal values are nearly always within 5 / sqrt(n) deviations. */
+  private static void assertNormal(double[] values, int outputs, int kernel) {
     double deviation = Math.sqrt(2.0 / (outputs * kernel * kernel));
     double tolerance = 5 / Math.sqrt(values.length);
     double square = Arrays.stream(values).map(x -> x * x).sum() / values.length;
