@@ -59,13 +59,15 @@ class LiveRunsTest {
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
   private final LiveRuns runs = new LiveRuns(new MaskStore(null));
   private RunState state;
+  private RunView view;
   private MaskPublished mask;
   private long offset;
 
   /** Starts a run and opens its first round for so many agents. */
   private void start(RunDefinition run, int agents) {
     state = new RunState(run);
-    runs.add(new RunView(serdes, run, null, List::of));
+    view = new RunView(serdes, run, null, List::of);
+    runs.add(view);
     ledger(new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (int agent = 0; agent < agents; agent++) {
       ByteBuffer key = run.isPrivate() ? run.trustedKey("agent-" + agent).orElseThrow() : NONE;
@@ -235,6 +237,8 @@ class LiveRunsTest {
     }
     mask = null;
     assertThat(usedBytes() - empty).as("bytes of the state").isLessThan(10_000_000);
+    assertThat(view.agents()).hasSize(AGENTS);
+    assertThat(view.rounds().get(ROUNDS - 1).bytesUp()).isEqualTo(AGENTS * 100L);
     JsonNode whole = changes("");
     assertThat(compressed(whole)).as("bytes of the first message").isLessThan(200_000);
 

@@ -42,64 +42,12 @@ import java.security.PrivateKey;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RunViewTest {
 
-  private static final int AGENTS = 1_000;
-  private static final int ROUNDS = 1_000;
-  private static final long MOST_BYTES = 10_000_000;
-
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
-
-  @Test
-  @Tag("slow")
-  void longRunsTakeLittleMemory() {
-    RunDefinition run = largeRun();
-    assertThat(run.layout().size()).isGreaterThan(10_000_000);
-    RunState state = new RunState(run);
-    long before = usedBytes();
-    RunView view = new RunView(serdes, run, null, List::of);
-    long empty = usedBytes();
-
-    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
-    for (int agent = 0; agent < AGENTS; agent++) {
-      ledger(
-          view,
-          state,
-          new AgentAccepted(id(agent), ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
-    }
-    Mask mask = Mask.full(run.layout());
-    MaskPublished published = null;
-    for (int round = 0; round < ROUNDS; round++) {
-      int version = run.maskVersionIn(round);
-      if (published == null || published.getVersion() != version) {
-        published = TestRecords.published(version, round, mask);
-        published.setDigest(ContentDigest.of(published));
-        take(view, Topic.MASKS, serdes.masks, published);
-      }
-      ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
-      for (int agent = 0; agent < AGENTS; agent++) {
-        take(
-            view,
-            Topic.METRICS,
-            serdes.metrics,
-            new MetricEntry("run", new AgentRound(round, id(agent), 0.5, 100L, 10L)));
-      }
-      close(view, run, state, published, round);
-    }
-
-    long used = usedBytes();
-    assertThat(view.rounds()).hasSize(ROUNDS);
-    assertThat(view.rounds().getLast().bytesUp()).isEqualTo(AGENTS * 100L);
-    assertThat(view.agents()).hasSize(AGENTS);
-    assertThat(used - empty)
-        .as("bytes used by the view and by the state of this test: %d, %d, %d", before, empty, used)
-        .isLessThan(MOST_BYTES);
-  }
 
   @Test
   void namesAgentsThatStayAwayUntilTheyJoin() {
@@ -259,21 +207,6 @@ class RunViewTest {
             0));
   }
 
-  private static RunDefinition largeRun() {
-    TrainingRun.Builder run = Definitions.run("run").setRounds(ROUNDS);
-    run.setSignatures(SignatureRule.OPTIONAL);
-    run.getArchitecture().setNetwork("conv2");
-    run.getArchitecture().setInputShape(List.of(1, 36, 36));
-    run.getParticipation().setExpectedAgents(AGENTS);
-    run.getParticipation().setQuorum(AGENTS);
-    run.getCost().setComputationSecondsPerWeight(List.of(1e-6, 1e-6, 1e-6, 1e-6));
-    return RunDefinition.of(run.build(), 42);
-  }
-
-  private static String id(int agent) {
-    return "agent-" + agent;
-  }
-
   private void ledger(RunView view, RunState state, Object event) {
     LedgerEntry entry = new LedgerEntry("run", event);
     state.apply(entry);
@@ -283,17 +216,5 @@ class RunViewTest {
   private <T extends SpecificRecord> void take(
       RunView view, Topic topic, RecordSerde<T> serde, T record) {
     view.take(new Entry(topic, 0, 0, 0, "run", serde.serialize(topic.suffix(), record)));
-  }
-
-  /** The heap in use after a full garbage collection. */
-  private static long usedBytes() {
-    return IntStream.range(0, 4)
-        .mapToLong(
-            i -> {
-              System.gc();
-              return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
-            })
-        .min()
-        .orElseThrow();
   }
 }
