@@ -13,10 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,8 +27,6 @@ class CoppiceTest {
   private static final Path CASES =
       Path.of("..", "learning", "src", "test", "resources", "mask-decision-cases");
   private static final ObjectMapper JSON = new ObjectMapper();
-
-  @TempDir private Path temporary;
 
   /** Otherwise, the other options of the group would silently get their defaults. */
   @ParameterizedTest
@@ -80,18 +76,6 @@ class CoppiceTest {
     JsonNode masks = expected.get("masks_u8");
     assertThat(JSON.readTree(run.out()).get("masks_u8"))
         .containsExactlyElementsOf(masks == null ? expected.get("suggested_masks_u8") : masks);
-  }
-
-  @Test
-  @Tag("slow")
-  void theDemoEndsWithAnAccurateModel() {
-    System.setProperty("coppice.home", ".."); // the digits are in the project's directory
-    CommandRun run = CommandRun.of("demo", "--dir", temporary.toString());
-    System.clearProperty("coppice.home");
-    assertThat(run.exitCode()).as(run.err()).isZero();
-    assertThat(run.out())
-        .contains("Verified: ")
-        .containsPattern("After 50 rounds: accuracy 0.9[6-9]");
   }
 
   @Test

@@ -15,13 +15,16 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A trained network learns on from changed data. */
+/** The README's demo trains a network, which then learns on from changed data. */
 @Tag("slow")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
 class TrainedModelTest {
 
   private static final int SIDE = 28;
@@ -30,10 +33,12 @@ class TrainedModelTest {
   @TempDir private Path temporary;
 
   @Test
-  void trainedNetworkLearnsRotatedDigits() throws Exception {
-    Path upright = SmallMnist.write(temporary.resolve("upright"), 3000, 500);
+  void demosModelIsAccurateAndLearnsRotatedDigits() throws Exception {
     Path first = temporary.resolve("first");
-    train(upright, "mlp", first);
+    System.setProperty("coppice.home", ".."); // the digits are in the project's directory
+    String demo = run("demo", "--dir", first);
+    System.clearProperty("coppice.home");
+    assertThat(demo).contains("Verified: ").containsPattern("After 50 rounds: accuracy 0.9[6-9]");
     Path onnx = temporary.resolve("trained.onnx");
     run("model", "export", "--dir", first, "--out", onnx);
 
@@ -47,7 +52,7 @@ class TrainedModelTest {
     assertThat(out).contains(String.format(Locale.ROOT, "before round 0: accuracy %.4f", before));
     JsonNode end = new ObjectMapper().readTree(report(second).toFile()).at("/final/accuracy");
     assertThat(before).isBetween(0.5, 0.9);
-    assertThat(end.asDouble()).isGreaterThan(before + 0.05);
+    assertThat(end.asDouble()).as(out).isGreaterThan(before + 0.05);
   }
 
   private static String train(Path data, Object model, Path directory) {
@@ -55,7 +60,7 @@ class TrainedModelTest {
     call.addAll(List.of("--dir", directory, "--report", report(directory)));
     call.addAll(
         List.of(
-            "--agents", 2, "--rounds", 10, "--local-steps", 15, "--set", "pruning.initial=false"));
+            "--agents", 2, "--rounds", 30, "--local-steps", 15, "--set", "pruning.initial=false"));
     return run(call.toArray());
   }
 
