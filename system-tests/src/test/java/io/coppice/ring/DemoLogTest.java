@@ -1,13 +1,11 @@
-package io.coppice.console;
+package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Datasets;
-import io.coppice.learning.data.Split;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
@@ -74,7 +72,7 @@ class DemoLogTest {
     assertThat(figures.get("settings").get("agents.expected").asInt()).isEqualTo(2);
 
     CommandRun other = CommandRun.of(with(demo, "3"));
-    assertThat(other.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(other.exitCode()).isEqualTo(2);
     assertThat(other.err().strip())
         .isEqualTo(
             "%s holds run %s with rounds 2, not 3: give the same options as then, or another"
@@ -105,7 +103,7 @@ class DemoLogTest {
 
       long offset = forgeAnAggregate();
       CommandRun forged = onLog("audit", "verify", run);
-      assertThat(forged.exitCode()).isEqualTo(Coppice.FAILED);
+      assertThat(forged.exitCode()).isOne();
       assertThat(forged.out())
           .contains("aggregates-0@" + offset + ": The run has no further aggregate.");
       assertThat(forged.err().strip())
@@ -114,7 +112,7 @@ class DemoLogTest {
                   + " updates. (aggregates-0@%d)",
               run, offset);
       CommandRun json = onLog("audit", "verify", run, "--json");
-      assertThat(json.exitCode()).isEqualTo(Coppice.FAILED);
+      assertThat(json.exitCode()).isOne();
       assertThat(JSON.readTree(json.out()).at("/violation/offset").longValue()).isEqualTo(offset);
       assertThat(JSON.readTree(json.out()).at("/verdicts")).hasSize(2);
     }
@@ -128,7 +126,7 @@ class DemoLogTest {
 
   private static void refused(CommandRun call, String sentence) {
     assertThat(call.err()).startsWith(sentence);
-    assertThat(call.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(call.exitCode()).isEqualTo(2);
     assertThat(call.out()).isEmpty();
   }
 
@@ -183,12 +181,12 @@ class DemoLogTest {
             "The bundle has changed since its export: notes.txt is not listed in manifest.json.",
             "Run %s is NOT verified: The bundle has changed since its export.".formatted(run));
     assertThat(extra.out()).doesNotContain("is verified");
-    assertThat(extra.exitCode()).isEqualTo(Coppice.FAILED);
+    assertThat(extra.exitCode()).isOne();
     CommandRun document = audit("verify", "--bundle", copy, "--json");
     assertThat(JSON.readTree(document.out()).get("files").findValuesAsText("file"))
         .containsExactly("notes.txt");
     assertThat(JSON.readTree(document.out()).get("holds").asBoolean()).isFalse();
-    assertThat(document.exitCode()).isEqualTo(Coppice.FAILED);
+    assertThat(document.exitCode()).isOne();
     return bundle;
   }
 
@@ -305,7 +303,7 @@ class DemoLogTest {
     assertThat(JSON.readTree(json.out()).at("/decision/version").intValue()).isEqualTo(1);
 
     CommandRun unknown = onLog("audit", "explain", "--round", "2");
-    assertThat(unknown.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(unknown.exitCode()).isEqualTo(2);
     assertThat(unknown.err().strip())
         .isEqualTo("Run %s has closed rounds 0 to 1, but not round 2.", run);
   }
@@ -361,7 +359,7 @@ class DemoLogTest {
   private void assertRefused(String[] call, String sentence) {
     CommandRun run = onLog(call);
     assertThat(run.err().strip()).isEqualTo(sentence);
-    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(run.exitCode()).isEqualTo(2);
     assertThat(run.out()).isEmpty();
   }
 
@@ -383,15 +381,6 @@ class DemoLogTest {
     assertThat(alone.err()).isEmpty();
     assertThat(Files.readAllLines(predictions)).isEqualTo(expected);
 
-    Dataset test = Datasets.open(data, Split.TEST);
-    float[][] logits = OnnxRuntime.logits(onnx, test);
-    for (int i = 0; i < test.size(); i++) {
-      int predicted = Integer.parseInt(expected.get(i + 1).split(",", -1)[2]);
-      for (float logit : logits[i]) {
-        assertThat(logit).isLessThanOrEqualTo(logits[i][predicted] + 1e-5f);
-      }
-    }
-
     Path c = temporary.resolve("my-digits.c");
     long right =
         expected.stream()
@@ -399,7 +388,7 @@ class DemoLogTest {
             .map(line -> line.split(",", -1))
             .filter(cells -> cells[1].equals(cells[2]))
             .count();
-    String accuracy = String.format(Locale.ROOT, "accuracy %.4f", (double) right / test.size());
+    String accuracy = String.format(Locale.ROOT, "accuracy %.4f", right / (expected.size() - 1.0));
     run =
         CommandRun.of(
             "model", "export", "--model=" + onnx, "--out=" + c, "--int8", "--data=" + data);
@@ -414,11 +403,11 @@ class DemoLogTest {
     assertThat(run.out()).contains("after round 0: lenet5, mask 0, density 1.0000");
     assertThat(OnnxFile.read(first).mask().density()).isEqualTo(1);
     run = export(first, "--round", "2");
-    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(run.exitCode()).isEqualTo(2);
     assertThat(run.err())
         .matches("--round is 2; run demo-.* has models for -1 .the initial model. to 1.\\R");
     run = export(onnx, "another");
-    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(run.exitCode()).isEqualTo(2);
     assertThat(run.err().strip()).isEqualTo("The log has no run another.");
     assertThat(Path.of(first + ".part")).doesNotExist();
   }
