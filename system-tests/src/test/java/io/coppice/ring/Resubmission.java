@@ -20,44 +20,56 @@ import java.util.Map;
  * Submits the updates of one run to another. It signs them again and keeps their order in every
  * partition.
  */
-final class Resubmission {
+final class Resubmission implements AutoCloseable {
 
   private final LocalRing ring;
   private final RunLog original;
   private final RunDefinition copy;
+  private final TransactionalWriter writer;
+  private int next;
 
+  /** Joins the copy in the name of all agents. */
   Resubmission(LocalRing ring, RunLog original, RunDefinition copy) {
     this.ring = ring;
     this.original = original;
     this.copy = copy;
-  }
-
-  /** Submits the updates of each round as the copy opens it. Returns the copy's log. */
-  RunLog run() throws InterruptedException {
-    try (TransactionalWriter writer =
-        new TransactionalWriter(ring.cluster(), "resubmission-" + copy.id(), copy.id())) {
-      writer.begin();
-      for (AgentJoined joined : original.joins()) {
-        writer.sendByRun(
-            Topic.AGENTS,
-            ring.serdes().agents,
-            LogKeys.agent(copy.id(), joined.getAgentId()),
-            AgentJoined.newBuilder(joined).setRunId(copy.id()).build());
-      }
-      writer.commit();
-      for (int r = copy.firstRound(); r <= copy.lastRound(); r++) {
-        int round = r;
-        ring.await(
-            copy,
-            "round " + round + " of the copy",
-            log -> log.open().filter(open -> open.getRound() == round).isPresent());
-        submit(writer, round);
-      }
+    this.next = copy.firstRound();
+    this.writer = new TransactionalWriter(ring.cluster(), "resubmission-" + copy.id(), copy.id());
+    writer.begin();
+    for (AgentJoined joined : original.joins()) {
+      writer.sendByRun(
+          Topic.AGENTS,
+          ring.serdes().agents,
+          LogKeys.agent(copy.id(), joined.getAgentId()),
+          AgentJoined.newBuilder(joined).setRunId(copy.id()).build());
     }
-    return ring.finish(copy);
+    writer.commit();
   }
 
-  private void submit(TransactionalWriter writer, int round) {
+  /** Submits the updates of each round as the copy opens it, up to and including this one. */
+  void submitThrough(int last) {
+    while (next <= last) {
+      awaitRound();
+      submit();
+    }
+  }
+
+  /** Waits until the copy opens its next round. */
+  void awaitRound() {
+    ring.await(
+        copy,
+        "round " + next + " of the copy",
+        log -> log.open().filter(open -> open.getRound() == next).isPresent());
+  }
+
+  @Override
+  public void close() {
+    writer.close();
+  }
+
+  /** Submits the updates of the next round. */
+  void submit() {
+    int round = next++;
     Map<ByteBuffer, ByteBuffer> digests = new HashMap<>();
     List<UpdateSubmitted> submissions =
         original.submissions().stream().filter(s -> s.getRound() == round).toList();

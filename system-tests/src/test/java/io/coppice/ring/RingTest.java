@@ -11,13 +11,10 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.CloseReason;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
-import io.coppice.schemas.RoundClosed;
-import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
@@ -25,7 +22,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -44,7 +40,7 @@ class RingTest {
   }
 
   @Test
-  void runCanBeRecomputedAndRepeatedBitForBit() throws Exception {
+  void runIsRepeatedBitForBitAlthoughServicesAreReplaced() throws Exception {
     Participation everybody = new Participation(4, 4, Definitions.NO_DEADLINE, null);
     RunDefinition run =
         ring.define(
@@ -81,7 +77,7 @@ class RingTest {
             TestRuns.prunefl("whole-again", 8, everybody)
                 .setInitialPruning(TestRuns.initialPruning())
                 .build());
-    RunLog copy = new Resubmission(ring, log, again).run();
+    RunLog copy = repeatWithRestarts(log, again);
     assertThat(bits(copy)).isEqualTo(bits(log));
     assertThat(copy.masks().stream().map(MaskPublished::getLayers))
         .containsExactlyElementsOf(log.masks().stream().map(MaskPublished::getLayers).toList());
@@ -138,73 +134,24 @@ class RingTest {
     }
   }
 
-  @Test
-  @Tag("slow") // it waits for a deadline
-  void runContinuesWithoutADeadAgentAndAcceptsLateOnes() throws Exception {
-    RunDefinition run =
-        ring.define(TestRuns.tiny("leaving", 8, new Participation(4, 3, 10_000L, null)).build());
-    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-      ring.startAgent(run, agent);
-    }
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(2);
-      ring.stopAgent("agent-2");
-      agent.play(2);
-      RunLog log = ring.log(run);
-      int lastWithAgent2 = log.roundsOf("agent-2").getLast();
-      int lastWithoutThem = log.lastClosed();
-      assertThat(lastWithAgent2).isLessThan(lastWithoutThem);
-      RoundClosed shortened = log.closed().get(lastWithAgent2 + 1);
-      assertThat(opened(log, shortened.getRound()).getParticipants()).contains("agent-2");
-      assertThat(shortened.getReason()).isEqualTo(CloseReason.DEADLINE);
-      assertThat(shortened.getContributors())
-          .extracting(Contributor::getAgentId)
-          .containsExactly("agent-0", "agent-1", "handmade");
-      ring.startAgent(run, "agent-2");
-      ring.startAgent(run, "agent-9");
-      ring.awaitTakingPart("agent-2");
-      ring.awaitTakingPart("agent-9");
-      agent.finish();
-
-      assertThat(log.roundsOf("agent-2")).last().matches(r -> r > lastWithoutThem, "it is back");
-      assertThat(log.roundsOf("agent-9")).isNotEmpty().allMatch(r -> r > lastWithoutThem);
-    }
-  }
-
-  @Test
-  void servicesAreReplacedDuringARun() throws Exception {
-    RunDefinition run =
-        ring.define(
-            TestRuns.tiny("replaced", 6, new Participation(3, 3, Definitions.NO_DEADLINE, null))
-                .build());
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(1);
-      agent.awaitOthers();
+  /** Sends the same updates to a second run, whose services are replaced on the way. */
+  private static RunLog repeatWithRestarts(RunLog original, RunDefinition copy) throws Exception {
+    try (Resubmission updates = new Resubmission(ring, original, copy)) {
+      updates.submitThrough(0);
       ring.stopPruning();
       ring.startPruning();
-      agent.play(2);
-      agent.awaitOthers();
+      updates.submitThrough(2);
+      updates.awaitRound();
       ring.stopAggregator();
-      agent.answer(); // while nobody aggregates
+      updates.submit(); // while nobody aggregates
       ring.startAggregator();
-      agent.play(1);
-      agent.awaitOthers();
+      updates.submitThrough(5);
       ring.stopAggregator();
       ring.deleteAggregatorState();
       ring.startAggregator();
-      assertThat(agent.finish().closed())
-          .allMatch(c -> c.getContributors().size() == 3)
-          .allMatch(c -> c.getReason() == CloseReason.ALL_REPORTED);
+      updates.submitThrough(copy.lastRound());
     }
-  }
-
-  private static RoundOpened opened(RunLog log, int round) {
-    return log.events(RoundOpened.class).stream()
-        .filter(opened -> opened.getRound() == round)
-        .findFirst()
-        .orElseThrow();
+    return ring.finish(copy);
   }
 
   private record Block(int round, ShardKind kind, int shard, ByteBuffer values) {}

@@ -15,6 +15,8 @@ import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
+import io.coppice.testing.Await;
+import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -29,8 +31,8 @@ import org.apache.kafka.common.protocol.ApiKeys;
 import org.junit.jupiter.api.Test;
 
 /**
- * Faults of one agent and of its connection. They affect the others in the same way with any number
- * of services.
+ * Faults of one agent, of its connection, and of the only broker. More services would make no
+ * difference to them.
  */
 class SingleAgentFaultsTest extends FaultScenarios {
 
@@ -46,21 +48,17 @@ class SingleAgentFaultsTest extends FaultScenarios {
     super(1, 1, 1, ProcessRing.VICTIM);
   }
 
+  /** Everybody waits until it is back, and continues. */
   @Test
-  void agentIsKilledDuringATransaction() throws Exception {
-    RunDefinition run = define("agent-killed", 3, ALL_THREE);
+  void onlyBrokerIsKilledAndReturns() throws Exception {
+    RunDefinition run = define("only-broker", 3, ALL_THREE);
+    JavaProcess broker = ring.brokers().node(1);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      Line.Condition line = holdCommit(ProcessRing.VICTIM, agent);
-      List<UpdateShard> lost = writtenByVictim(run, 1);
-      restartVictim(line);
-
-      RunLog log = agent.finish();
-      assertThat(log.updates())
-          .extracting(UpdateShard::getSubmission)
-          .isNotEmpty()
-          .doesNotContain(lost.getFirst().getSubmission());
-      assertThat(log.joins()).filteredOn(j -> j.getAgentId().equals(VICTIM)).hasSize(2);
-      assertThat(log.roundsOf(VICTIM)).containsExactly(0, 1, 2);
+      agent.play(1); // the next round is open, and all agents train
+      broker.kill();
+      Await.pause(Duration.ofSeconds(3)); // long enough for everybody to notice
+      broker.start();
+      assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 3);
     }
   }
 
@@ -96,6 +94,7 @@ class SingleAgentFaultsTest extends FaultScenarios {
       assertThat(log.updates())
           .extracting(UpdateShard::getSubmission)
           .doesNotContain(lost.getFirst().getSubmission());
+      assertThat(log.joins()).filteredOn(j -> j.getAgentId().equals(VICTIM)).hasSize(4);
     }
   }
 
