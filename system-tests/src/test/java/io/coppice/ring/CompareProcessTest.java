@@ -2,6 +2,7 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs comparisons as processes, which are killed, resumed and extended. */
+/** Kills the process of a comparison, which is then resumed and extended. */
 @Tag("slow")
 class CompareProcessTest {
 
@@ -30,32 +31,27 @@ class CompareProcessTest {
     Path data = SmallMnist.write(temporary.resolve("data"), 200, 50);
     Path out = temporary.resolve("comparison");
 
-    JavaProcess killed = start(options(data, out, "none,prunefl"));
+    JavaProcess killed = Programs.coppice(temporary, options(data, out, "none,prunefl")).start();
     killed.awaitLine("prunefl (2 of 2)");
     killed.awaitLine("round 2 of 11: ");
     killed.kill();
     assertThat(out.resolve("none.csv")).exists();
     assertThat(out.resolve("prunefl.csv")).doesNotExist();
 
-    JavaProcess resumed = start(options(data, out, "none,prunefl,reinit"));
-    assertThat(resumed.awaitExit()).as(resumed.output()).isZero();
-    List<String> output = resumed.output().lines().toList();
+    CommandRun resumed = run(options(data, out, "none,prunefl,reinit"));
+    assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
     for (String policy : List.of("none", "prunefl", "reinit")) {
       assertThat(Files.readAllLines(out.resolve(policy + ".csv"))).hasSize(1 + ROUNDS);
     }
     assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,11,");
-    assertThat(output).anyMatch(line -> line.startsWith("Until accuracy"));
+    assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Until accuracy"));
 
     List<String> changed = options(data, out, "none");
     changed.addAll(List.of("--learning-rate", "0.3"));
-    JavaProcess refused = start(changed);
-    assertThat(refused.awaitExit()).as(refused.output()).isEqualTo(2);
-    List<String> refusal = refused.output().lines().toList();
-    assertThat(refusal)
-        .anyMatch(
-            line ->
-                line.contains(
-                    "holds run comparison-none with training.learning-rate 0.1, not 0.3"));
+    CommandRun refused = run(changed);
+    assertThat(refused.exitCode()).as(refused.toString()).isEqualTo(2);
+    assertThat(refused.err())
+        .contains("holds run comparison-none with training.learning-rate 0.1, not 0.3");
     everyRunHolds(out, 3);
   }
 
@@ -86,7 +82,7 @@ class CompareProcessTest {
     return options;
   }
 
-  private JavaProcess start(List<String> call) {
-    return Programs.coppice(temporary, call).start();
+  private static CommandRun run(List<String> call) {
+    return CommandRun.of(call.toArray(String[]::new));
   }
 }

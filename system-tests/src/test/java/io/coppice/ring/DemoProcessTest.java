@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -13,7 +14,6 @@ import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,20 +40,20 @@ class DemoProcessTest {
     Path directory = temporary.resolve("run");
     Path report = temporary.resolve("report.json");
 
-    JavaProcess killed = start(data, directory, report);
+    List<String> call = call(data, directory, report);
+    JavaProcess killed = Programs.coppice(temporary, call).start();
     killed.awaitLine("round 4 of 23: ");
     killed.kill();
     assertThat(report).doesNotExist();
 
     Path key = directory.resolve("keys").resolve("agent-1.pem");
     Path kept = Files.move(key, temporary.resolve("kept.pem"));
-    itEndsAndSaysWhy(start(data, directory, report), key, fingerprint(kept));
+    itEndsAndSaysWhy(CommandRun.of(call.toArray(String[]::new)), key, fingerprint(kept));
     Files.move(kept, key, StandardCopyOption.REPLACE_EXISTING);
 
-    JavaProcess resumed = start(data, directory, report);
-    assertThat(resumed.awaitExit()).as(resumed.output()).isZero();
-    List<String> output = resumed.output().lines().toList();
-    assertThat(output).anyMatch(line -> line.startsWith("Resuming run demo-"));
+    CommandRun resumed = CommandRun.of(call.toArray(String[]::new));
+    assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
+    assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Resuming run demo-"));
 
     JsonNode rounds = new ObjectMapper().readTree(report.toFile()).get("rounds");
     assertThat(rounds.findValues("round").stream().map(JsonNode::intValue))
@@ -128,9 +128,9 @@ class DemoProcessTest {
     assertThat(log.joins()).hasSizeGreaterThan(3);
   }
 
-  private static void itEndsAndSaysWhy(JavaProcess demo, Path key, String lost) {
-    assertThat(demo.awaitExit()).as(demo.output()).isEqualTo(1);
-    assertThat(demo.output().lines().toList())
+  private static void itEndsAndSaysWhy(CommandRun demo, Path key, String lost) {
+    assertThat(demo.exitCode()).as(demo.toString()).isEqualTo(1);
+    assertThat(demo.err().lines().toList())
         .last()
         .asString()
         .startsWith("In run demo-")
@@ -143,10 +143,6 @@ class DemoProcessTest {
 
   private static String fingerprint(Path key) {
     return PublicKeys.fingerprint(KeyFile.read(key).getPublic());
-  }
-
-  private JavaProcess start(Path data, Path directory, Path report) throws IOException {
-    return Programs.coppice(temporary, call(data, directory, report)).start();
   }
 
   private static List<String> call(Path data, Path directory, Path report) {
