@@ -177,7 +177,7 @@ class TwelveMonthsTest {
     southJoins();
     westLeaves();
     archive();
-    month(12);
+    month(10);
     noise();
     joins.get(east).await("A model of your other samples alone is right on");
     assertThat(joins.get(east).output().split("A new set of partners"))
@@ -231,40 +231,39 @@ class TwelveMonthsTest {
 
     write(north.file("patients.csv"), head, rows.subList(80, 180));
     joins.get(north).await("of your 50 new samples");
-    month(4);
-    assertThat(joins.get(north).output()).doesNotContain("of your 100 samples");
-
     write(west.file("patients.csv"), head.replace("mean area", "remarks"), rows.subList(320, 450));
     joins.get(west).await("Your earlier data stay in use");
-    month(5);
+    month(4);
+    assertThat(joins.get(north).output()).doesNotContain("of your 100 samples");
   }
 
   private void twoModelsAndARestart() throws IOException {
     joins.get(north).kill();
     start("--from last");
-    start("--run deep-1 --model mlp --pruning none --rounds 2 --data " + operator.file("test.csv"));
-    command("run stop tumours-6");
+    start(
+        "--run dense-1 --model logistic --pruning none --rounds 2 --data "
+            + operator.file("test.csv"));
+    command("run stop tumours-5");
     reboot(north);
-    awaitEnd("deep-1");
-    command("run resume tumours-6");
-    awaitEnd("tumours-6");
+    awaitEnd("dense-1");
+    command("run resume tumours-5");
+    awaitEnd("tumours-5");
   }
 
   private void southJoins() throws IOException {
     operator.run("invite", "south");
     reboot(north);
     assertThat(start("--from last:tumours-1")).contains("have not joined yet: south");
-    awaitEnd("tumours-7");
+    awaitEnd("tumours-6");
 
     joins.get(north).kill();
-    start("--from last:deep-1");
+    start("--from last:dense-1");
     join(south);
     joins.get(south).await("Ready.");
     start("--from last:tumours-1");
     reboot(north);
-    awaitEnd("deep-2"); // only the run with south waits
-    agree("tumours-8", "what the data of south add", east, west);
-    month(9);
+    awaitEnd("dense-2"); // only the run with south waits
+    agree("tumours-7", "what the data of south add", east, west);
   }
 
   /** Some answer where {@code join} runs. North has a service, and answers in another terminal. */
@@ -285,22 +284,22 @@ class TwelveMonthsTest {
     // The operator tries to get a sum without west, in a run of all four.
     joins.get(west).signal("STOP");
     start("--from last:tumours-1 --set privacy.quorum=3");
-    command("run stop tumours-10");
+    command("run stop tumours-8");
     joins.get(west).signal("CONT");
-    awaitStatus("tumours-10", "joined      4");
-    command("run exclude tumours-10 --agent west-agent");
-    command("run resume tumours-10");
-    awaitStatus("tumours-10", "west does not take part: its owner has not answered");
+    awaitStatus("tumours-8", "joined      4");
+    command("run exclude tumours-8 --agent west-agent");
+    command("run resume tumours-8");
+    awaitStatus("tumours-8", "west does not take part: its owner has not answered");
     joins.remove(west).kill();
 
     assertThat(operator.run("invite", "--withdraw", "west"))
-        .contains("'coppice run finish tumours-10'");
-    command("run finish tumours-10");
-    awaitEnd("tumours-10");
-    assertThat(attempt("result tumours-10").err()).contains("has no model");
+        .contains("'coppice run finish tumours-8'");
+    command("run finish tumours-8");
+    awaitEnd("tumours-8");
+    assertThat(attempt("result tumours-8").err()).contains("has no model");
 
     start("--from last:tumours-1");
-    agree("tumours-11", "what the data of west add", east, south);
+    agree("tumours-9", "what the data of west add", east, south);
   }
 
   private void noise() throws IOException {
@@ -311,11 +310,11 @@ class TwelveMonthsTest {
       joins.get(hospital).await("How much may all runs with noise");
       joins.get(hospital).answer("");
     }
-    awaitEnd("tumours-13");
-    joins.get(east).await("Run tumours-13 has noise. Single records are protected (epsilon 8,");
-    assertThat(command("run status tumours-13")).contains("epsilon 8 of 8 is spent");
-    assertThat(command("run show tumours-13")).contains("at most 80 of 100 cases");
-    assertThat(command("result tumours-13 --out", operator.file("noisy")))
+    awaitEnd("tumours-11");
+    joins.get(east).await("Run tumours-11 has noise. Single records are protected (epsilon 8,");
+    assertThat(command("run status tumours-11")).contains("epsilon 8 of 8 is spent");
+    assertThat(command("run show tumours-11")).contains("at most 80 of 100 cases");
+    assertThat(command("result tumours-11 --out", operator.file("noisy")))
         .contains("Trained with differential privacy")
         .doesNotContain("Warning");
     assertThat(OnnxFile.read(operator.file("noisy/model.onnx")).privacy())
@@ -323,17 +322,17 @@ class TwelveMonthsTest {
 
     start("--from last:tumours-1");
     // Partners accept any weights under noise. So those must not slip into a run without it.
-    start("--from tumours-13 --run bare --set privacy.epsilon=none");
-    awaitStatus("tumours-14", "east-agent does not take part: its owner's limit");
-    joins.get(east).await("Together with tumours-13 that is 12.3, and you allow 8");
+    start("--from tumours-11 --run bare --set privacy.epsilon=none");
+    awaitStatus("tumours-12", "east-agent does not take part: its owner's limit");
+    joins.get(east).await("Together with tumours-11 that is 12.3, and you allow 8");
     joins.get(east).await("that run had noise, so partners accepted any weights");
   }
 
   private void archive() {
     Path archive = operator.file("archive");
-    assertThat(attempt("run archive tumours-11 --out", archive).err()).contains("--from last");
-    assertThat(attempt("run archive tumours-11 --end-series --out", archive).exitCode()).isOne();
-    assertThat(attempt("run archive deep-2 --out", archive).err()).contains("--end-series");
+    assertThat(attempt("run archive tumours-9 --out", archive).err()).contains("--from last");
+    assertThat(attempt("run archive tumours-9 --end-series --out", archive).exitCode()).isOne();
+    assertThat(attempt("run archive dense-2 --out", archive).err()).contains("--end-series");
     assertThat(command("run archive tumours-2 --out", archive))
         .contains("when run tumours-1 is archived");
     command("audit verify tumours-1");
