@@ -25,12 +25,14 @@ import java.security.KeyPair;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * The strongest attacker: it knows all records, chooses the model and the record in question, and
  * has all keepers but one on its side. Its guess is the best possible one (Neyman and Pearson).
  */
+@Tag("slow")
 class MembershipAttackTest {
 
   private static final int RUNS = 600;

@@ -46,6 +46,7 @@ import org.apache.avro.Schema;
 import org.apache.avro.generic.IndexedRecord;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -54,6 +55,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tries to find out about an agent's data from the log. Attacks that work on an open run must fail
  * on a private one.
  */
+@Tag("slow")
 @ExtendWith(SharedRing.class)
 class PrivacyAttacksTest {
 

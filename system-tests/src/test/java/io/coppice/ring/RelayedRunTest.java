@@ -31,11 +31,13 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs whose partners have no way to the brokers but a relay, behind a proxy with a password. */
+@Tag("slow")
 class RelayedRunTest {
 
   private static final String PASSWORD = "clinic:pass%20w%C3%B6rd";

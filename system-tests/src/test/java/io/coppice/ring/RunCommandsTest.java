@@ -325,20 +325,6 @@ class RunCommandsTest {
   }
 
   @Test
-  void followWaitsForTheTopic() throws Exception {
-    List<String> call = new ArrayList<>(List.of("tail", "runs", "--follow", "--from-beginning"));
-    call.addAll(List.of("--limit", "1", "--topic-prefix", "soon."));
-    call.addAll(cluster());
-    try (JavaProcess tail = Programs.coppice(temporary, call).start()) {
-      tail.awaitLine("There is no topic soon.runs");
-      Path file = file("soon.yaml", "{run: soon, rounds: 3}");
-      run("start", "--no-privacy", "--file", file.toString(), "--topic-prefix", "soon.");
-      tail.awaitLine("TrainingRun");
-      assertThat(tail.awaitExit()).isZero();
-    }
-  }
-
-  @Test
   void checksAFileWithoutACluster() throws Exception {
     Path file = file("dry.yaml", "{rounds: 3}");
     CommandRun dry =

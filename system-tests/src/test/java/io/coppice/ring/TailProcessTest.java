@@ -2,6 +2,7 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
@@ -100,6 +101,22 @@ class TailProcessTest {
       assertThat(tail.awaitLine("")).endsWith("round 0");
       assertThat(tail.awaitLine("")).endsWith("round 1");
       tail.awaitLine("round %,d".formatted(round + 10));
+    }
+  }
+
+  @Test
+  void followWaitsForTheTopic() {
+    String cluster =
+        " --topic-prefix soon. --bootstrap %s --registry %s"
+            .formatted(embedded.config().bootstrapServers(), embedded.config().registryUrl());
+    String follow = "tail runs --follow --from-beginning --limit 1" + cluster;
+    try (JavaProcess tail = Programs.coppice(directory, List.of(follow.split(" "))).start()) {
+      tail.awaitLine("There is no topic soon.runs");
+      CommandRun start =
+          CommandRun.of(("run start --no-privacy --run soon --rounds 3" + cluster).split(" "));
+      assertThat(start.exitCode()).as(start.err()).isZero();
+      tail.awaitLine("TrainingRun");
+      assertThat(tail.awaitExit()).isZero();
     }
   }
 
