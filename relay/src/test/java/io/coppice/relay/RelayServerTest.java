@@ -492,7 +492,7 @@ class RelayServerTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"secp521r1", "ffdhe8192"})
+  @ValueSource(strings = {"secp384r1", "secp521r1", "x448"})
   void clientCannotPickACostlyKeyExchange(String group) throws Exception {
     assertThatThrownBy(() -> new Line(coalition, Line.newAddress(), group).close())
         .isInstanceOf(IOException.class);
