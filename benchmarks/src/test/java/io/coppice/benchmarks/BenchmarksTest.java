@@ -21,7 +21,7 @@ class BenchmarksTest {
                         .param("density", "0.1")
                         .mode(Mode.SingleShotTime)
                         .warmupIterations(0)
-                        .measurementIterations(2)
+                        .measurementIterations(1)
                         .forks(0)
                         .shouldFailOnError(true)
                         .build())

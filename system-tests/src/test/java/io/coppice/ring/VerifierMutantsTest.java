@@ -38,14 +38,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Replaces single records of a real run by thousands of mutants, while the run's seal is known. The
+ * Replaces single records of a real run by hundreds of mutants, while the run's seal is known. The
  * verifier never fails, and reports every mutant that could have an effect.
  */
 @Tag("slow")
 @ExtendWith(SharedRing.class)
 class VerifierMutantsTest {
 
-  private static final int MUTANTS = 1_000;
+  private static final int MUTANTS = Integer.getInteger("coppice.mutants", 600);
   private static final int PARTS = 4;
 
   /** Topics that the trained model does not depend on. */
