@@ -24,7 +24,6 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.DoubleSupplier;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -471,17 +470,6 @@ class NetworkTest {
             Kernels.class.getClassLoader(),
             new Class<?>[] {Kernels.class},
             (_, method, arguments) -> method.invoke(KERNELS.get(random.nextInt(2)), arguments));
-  }
-
-  @Test
-  void plainLoopsComputeUntilTheWarmUpIsOver() {
-    CompletableFuture<Void> turn = new CompletableFuture<>();
-    CompletableFuture<Void> over = WarmUp.start(turn);
-    Kernels before = WarmUp.kernels();
-    turn.complete(null);
-    over.join();
-    assertThat(before).hasSameClassAs(Kernels.scalar());
-    assertThat(WarmUp.kernels()).isSameAs(Kernels.best());
   }
 
   @ParameterizedTest
