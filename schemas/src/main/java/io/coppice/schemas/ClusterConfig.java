@@ -50,15 +50,15 @@ public record ClusterConfig(
   }
 
   /**
-   * The same for readers that stay at the end of the same partitions. New records reach them at
-   * once, but any other request waits for the open fetch. They wake the broker a fifth as often.
+   * Returns a copy for readers that stay at the end of the same partitions. Their fetches wait
+   * longer, which saves CPU time. New records still arrive at once, but other requests wait.
    */
   public ClusterConfig forFollowing() {
     // All users of a relay share one login, which another configuration would not find.
     return isRelayed() || clientProperties.containsKey(FETCH_WAIT) ? this : withFetchWait(500);
   }
 
-  /** The same with another limit for how long a broker holds a fetch that finds no records. */
+  /** Returns a copy in which brokers hold a fetch this long if it finds no records. */
   public ClusterConfig withFetchWait(int millis) {
     Map<String, String> changed = new LinkedHashMap<>(clientProperties);
     changed.put(FETCH_WAIT, String.valueOf(millis));
