@@ -86,7 +86,7 @@
     <tests.leave-out>slow</tests.leave-out>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
-    <!-- Java collects the whole heap each time that one of its parts has to grow. Only Linux has such pages. -->
+    <!-- Java collects the whole heap each time that one of its parts has to grow. Only Linux knows the option for huge pages. -->
     <test.jvm.memory>-Xms1g -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off</test.jvm.memory>
     <!-- JVMs for the system tests. The fast ones wait a third of their time; the slow ones keep two cores busy. -->
     <test.forks>3</test.forks>

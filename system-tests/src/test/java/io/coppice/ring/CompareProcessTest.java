@@ -13,12 +13,15 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills the process of a comparison, which is then resumed and extended. */
 @Tag("slow")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
 class CompareProcessTest {
 
   /** Enough rounds to kill a comparison in the middle of a run. Each takes a tenth of a second. */

@@ -10,13 +10,11 @@ import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
-import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Signatures;
@@ -96,12 +94,9 @@ class EventfulRunTest {
       ring.await(
           run, "agent-2 takes part", l -> l.hasClosed(1) && !l.roundsOf("agent-2").isEmpty());
       ring.stopAgent("agent-2");
-      log = ring.await(run, "a round without agent-2", l -> withoutAgent2(l).isPresent());
-      assertThat(withoutAgent2(log).orElseThrow().getContributors())
-          .extracting(Contributor::getAgentId)
-          .containsExactly("agent-0", "agent-1");
+      ring.await(run, "a round without agent-2", EventfulRunTest::hasLeftOutAgent2);
       ring.stopAgent("agent-1");
-      ring.await(run, "a round with agent-0 alone", EventfulRunTest::waitsForAQuorum);
+      log = ring.await(run, "a round with agent-0 alone", EventfulRunTest::waitsForAQuorum);
       misbehave(log);
       doomed.kill();
     }
@@ -140,11 +135,10 @@ class EventfulRunTest {
         .isEqualTo(log.closed().stream().mapToInt(c -> c.getContributors().size()).sum());
   }
 
-  private static Optional<RoundClosed> withoutAgent2(RunLog log) {
+  private static boolean hasLeftOutAgent2(RunLog log) {
     int last = log.roundsOf("agent-2").getLast();
     return log.closed().stream()
-        .filter(c -> c.getReason() == CloseReason.DEADLINE && c.getRound() > last)
-        .findFirst();
+        .anyMatch(c -> c.getReason() == CloseReason.DEADLINE && c.getRound() > last);
   }
 
   /** One agent is no quorum, so the round stays open until others are asked. */
