@@ -133,6 +133,8 @@
       <properties>
         <!-- A million records are worth Java's optimising compiler. -->
         <test.jvm.compiler/>
+        <!-- They need not wait for the browser. -->
+        <forkCount>2</forkCount>
       </properties>
     </profile>
   </profiles>

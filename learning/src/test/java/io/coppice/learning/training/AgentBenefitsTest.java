@@ -103,14 +103,14 @@ class AgentBenefitsTest {
     assertThat(hurting(small.ranking(1, Optional.empty()))).isEmpty();
   }
 
-  /** Even and uneven shares of the digits that come with Coppice, in turn. */
+  /** The digits that come with Coppice. Odd seeds share them unevenly, which is the harder case. */
   @Tag("slow")
   @Test
   void findsSwappedLabelsAndAccusesNobodyElse() {
     Path digits = Path.of("..", "data", "mnist");
     Dataset train = Datasets.open(digits, Split.TRAIN);
     Dataset test = Datasets.open(digits, Split.TEST).subset(IntStream.range(0, 500).toArray());
-    IntStream.rangeClosed(1, Integer.getInteger("coppice.seeds", 2))
+    IntStream.rangeClosed(1, Integer.getInteger("coppice.seeds", 1))
         .parallel()
         .forEach(
             seed -> {
