@@ -103,7 +103,7 @@ class AgentBenefitsTest {
     assertThat(hurting(small.ranking(1, Optional.empty()))).isEmpty();
   }
 
-  /** The digits that come with Coppice. Odd seeds share them unevenly, which is the harder case. */
+  /** The digits that come with Coppice. Odd seeds share them unevenly, even seeds evenly. */
   @Tag("slow")
   @Test
   void findsSwappedLabelsAndAccusesNobodyElse() {
