@@ -138,8 +138,10 @@ final class SubmissionVerifier implements AutoCloseable {
   private Submission verify(
       ClosedRound round, Contributor contributor, String field, Admission admission) {
     Agent agent = round.agents().get(contributor.getAgentId());
+    Optional<Submission> signed =
+        take(contributor.getSubmissionDigest(), limit(round), s -> isSigned(s.value(), agent));
     Submission submission =
-        take(contributor.getSubmissionDigest(), limit(round), s -> isSigned(s.value(), agent))
+        signed
             .or(() -> take(contributor.getSubmissionDigest(), limit(round), any -> true))
             .orElseThrow(
                 () ->
@@ -173,7 +175,7 @@ final class SubmissionVerifier implements AutoCloseable {
           value.getWeight(),
           submission.record().position());
     }
-    if (!isSigned(value, agent)) {
+    if (signed.isEmpty()) {
       throw Violation.at(
           submission.record(),
           "signature",
