@@ -201,7 +201,11 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
 
   private void join() throws InterruptedException {
     if (memory == null) {
+      boolean hasWaited = question.isPresent();
       question = identity.owner().toRun(log, run);
+      if (hasWaited && question.isPresent()) {
+        return; // that may take days, so the vouchers are not checked again until it ends
+      }
       Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC))
           .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
       if (objection().isPresent()) {
