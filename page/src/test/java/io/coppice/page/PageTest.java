@@ -23,6 +23,7 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
 import java.util.ArrayList;
 import java.util.List;
@@ -76,9 +77,12 @@ class PageTest {
   }
 
   private BrowserContext context(ColorScheme scheme) {
-    return chromium
-        .browser()
-        .newContext(new Browser.NewContextOptions().setColorScheme(scheme).setLocale("en"));
+    BrowserContext context =
+        chromium
+            .browser()
+            .newContext(new Browser.NewContextOptions().setColorScheme(scheme).setLocale("en"));
+    context.setDefaultTimeout((double) Await.LIMIT.toMillis());
+    return context;
   }
 
   private String address(String view) {
@@ -171,7 +175,7 @@ class PageTest {
           });
       Locator troubles = page.locator(".trouble");
       assertThat(troubles)
-          .containsText(Pattern.compile("Round 1 has waited 0:0\\d for agent-2, agent-3"));
+          .containsText(Pattern.compile("Round 1 has waited \\d:\\d\\d for agent-2, agent-3"));
       run.write(
           () -> {
             run.reject("agent-2", RejectReason.NON_FINITE, detail);

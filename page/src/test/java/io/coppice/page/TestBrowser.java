@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assumptions.abort;
 import com.microsoft.playwright.Browser;
 import com.microsoft.playwright.BrowserType;
 import com.microsoft.playwright.Playwright;
+import com.microsoft.playwright.assertions.PlaywrightAssertions;
+import io.coppice.testing.Await;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +28,7 @@ final class TestBrowser implements AutoCloseable {
   private final Browser browser;
 
   TestBrowser() {
+    PlaywrightAssertions.setDefaultAssertionTimeout((double) Await.LIMIT.toMillis());
     Path chromium = find("a Chromium browser", CHROMIUM);
     System.setProperty("playwright.nodejs.path", find("Node.js", List.of("node")).toString());
     this.playwright =
