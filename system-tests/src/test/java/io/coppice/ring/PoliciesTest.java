@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Runs every policy in the whole ring. A replay of the log must decide the same masks. */
+/**
+ * Runs the policies in the whole ring. A replay of the log must decide the same masks. {@link
+ * SeriesTest} has {@code units}.
+ */
 @Tag("slow")
 @ExtendWith(SharedRing.class)
 class PoliciesTest {
@@ -42,11 +45,7 @@ class PoliciesTest {
   /** A run of a small network with two agents, as the command would define it. */
   private static TrainingRun.Builder definition(String policy, int rounds) {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    String id = policy + "-run";
-    TrainingRun.Builder run =
-        policy.equals("units") // it needs hidden layers
-            ? TestRuns.prunefl(id, rounds, both).setShardValues(32_000)
-            : TestRuns.tiny(id, rounds, both);
+    TrainingRun.Builder run = TestRuns.tiny(policy + "-run", rounds, both);
     run.getPruning().setPolicy(policy);
     return run;
   }
@@ -111,21 +110,6 @@ class PoliciesTest {
           .containsOnly(0);
     }
     assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY, DENSITY + 0.01);
-  }
-
-  @Test
-  void unitsEndsAtItsCost() throws Exception {
-    TrainingRun.Builder run = definition("units", 8);
-    run.getPruning().setTargetCost(DENSITY);
-    RunLog log = finish(scheduled(run));
-    assertThat(log.masks()).hasSizeGreaterThan(3);
-    for (int m = 1; m < log.masks().size(); m++) {
-      assertThat(mask(log, log.masks().get(m)).grownSince(mask(log, log.masks().get(m - 1))))
-          .containsOnly(0);
-    }
-    assertThat(log.masks().getLast().getFigures())
-        .filteredOn(figure -> figure.getName().equals("cost"))
-        .allMatch(figure -> figure.getValue() <= DENSITY);
   }
 
   @Test

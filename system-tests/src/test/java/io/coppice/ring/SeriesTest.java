@@ -8,6 +8,8 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.console.CommandRun;
 import io.coppice.learning.data.Split;
+import io.coppice.learning.model.Mask;
+import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.EvidenceSource;
@@ -95,6 +97,7 @@ class SeriesTest {
     ring.startKeepers(partners, directory);
     List<MaskPublished> cut = train(first).masks();
     assertThat(ring.verify(first).masks()).isEqualTo(cut.size() - 1).isGreaterThan(2);
+    unitsOnlyGoAndEndAtTheirCost(first, cut);
     train(
         started(
             ring,
@@ -116,6 +119,18 @@ class SeriesTest {
     assertThat(again.getLast().getDensity()).isLessThan(again.getFirst().getDensity());
     assertThat(needed()).containsExactly("cut-2", "few-2");
     partnersRefuseWhatDoesNotFollow(second);
+  }
+
+  private static void unitsOnlyGoAndEndAtTheirCost(RunDefinition run, List<MaskPublished> cut) {
+    List<Mask> masks =
+        cut.stream().map(m -> LogTensors.fromLog(run.layout(), m.getLayers())).toList();
+    for (int m = 1; m < masks.size(); m++) {
+      assertThat(masks.get(m).grownSince(masks.get(m - 1))).containsOnly(0);
+    }
+    assertThat(cut.getLast().getFigures())
+        .filteredOn(figure -> figure.getName().equals("cost"))
+        .singleElement()
+        .matches(figure -> figure.getValue() <= 0.3);
   }
 
   private void otherSeriesLearnsNewClasses() throws InterruptedException {
