@@ -43,7 +43,7 @@ class DemoProcessTest {
     Path directory = temporary.resolve("run");
     Path report = temporary.resolve("report.json");
 
-    List<String> call = call(data, directory, report);
+    List<String> call = call(data, directory, report, ROUNDS);
     JavaProcess killed = Programs.coppice(temporary, call).start();
     killed.awaitLine("round 4 of 23: ");
     killed.kill();
@@ -66,7 +66,7 @@ class DemoProcessTest {
   }
 
   /**
-   * Runs the demo twice in a file system of 60 MB that grows in between, and that nobody else sees.
+   * Runs the demo twice in a file system of 36 MB that grows in between, and that nobody else sees.
    */
   @Test
   void fullDiskEndsTheDemoWithASentenceAndLosesNothing() throws Exception {
@@ -75,7 +75,7 @@ class DemoProcessTest {
         .as("this system lets us mount a file system")
         .isZero();
     Path data = SmallMnist.write(temporary.resolve("data"), 300, 100);
-    List<String> call = call(data, disk.resolve("run"), temporary.resolve("report.json"));
+    List<String> call = call(data, disk.resolve("run"), temporary.resolve("report.json"), 10);
     call.addAll(List.of("--model", "mlp", "--no-privacy", "--pruning", "none"));
     Process demos =
         onDisk(
@@ -100,7 +100,7 @@ class DemoProcessTest {
     List<String> command =
         new ArrayList<>(
             List.of("env", "unshare", "--user", "--map-root-user", "--mount", "sh", "-c"));
-    command.add("mount -t tmpfs -o size=60m none \"$0\" || exit; " + script);
+    command.add("mount -t tmpfs -o size=36m none \"$0\" || exit; " + script);
     command.add(directory.toString());
     command.addAll(arguments);
     return new ProcessBuilder(command);
@@ -148,11 +148,11 @@ class DemoProcessTest {
     return PublicKeys.fingerprint(KeyFile.read(key).getPublic());
   }
 
-  private static List<String> call(Path data, Path directory, Path report) {
+  private static List<String> call(Path data, Path directory, Path report, int rounds) {
     List<String> call = new ArrayList<>(List.of("demo"));
     call.addAll(List.of("--data", data.toString(), "--dir", directory.toString()));
     call.addAll(List.of("--report", report.toString(), "--set", "pruning.initial=false"));
-    call.addAll(List.of("--rounds", String.valueOf(ROUNDS), "--agents", "3"));
+    call.addAll(List.of("--rounds", String.valueOf(rounds), "--agents", "3"));
     call.addAll(List.of("--local-steps", "2", "--batch", "5", "--partition", "iid"));
     call.addAll(List.of("--set", "evaluation.every=2", "--set", "pruning.reconfigure-every=4"));
     return call;
