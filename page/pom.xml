@@ -126,16 +126,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <id>faults</id>
-      <properties>
-        <!-- A million records are worth Java's optimising compiler. -->
-        <test.jvm.compiler/>
-        <!-- They need not wait for the browser. -->
-        <forkCount>2</forkCount>
-      </properties>
-    </profile>
-  </profiles>
 </project>
