@@ -204,7 +204,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
       boolean hasWaited = question.isPresent();
       question = identity.owner().toRun(log, run);
       if (hasWaited && question.isPresent()) {
-        return; // that may take days, so the vouchers are not checked again until it ends
+        return; // the owner may take days; the vouchers are checked again after the answer
       }
       Voucher.fault(run.definition(), LocalDate.now(ZoneOffset.UTC))
           .ifPresent(fault -> refuse(AbsenceReason.VOUCHER, run.firstRound(), fault));
