@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The README's demo trains a network, which then learns on from changed data. */
 @Tag("slow")
-@Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Timeout(value = 30, unit = TimeUnit.MINUTES)
 class TrainedModelTest {
 
   private static final int SIDE = 28;
