@@ -127,10 +127,11 @@ class SeriesTest {
     for (int m = 1; m < masks.size(); m++) {
       assertThat(masks.get(m).grownSince(masks.get(m - 1))).containsOnly(0);
     }
+    // Whole units may overshoot, so the cost alone would hide a bound that is too high.
     assertThat(cut.getLast().getFigures())
-        .filteredOn(figure -> figure.getName().equals("cost"))
-        .singleElement()
-        .matches(figure -> figure.getValue() <= 0.3);
+        .filteredOn(figure -> Set.of("bound", "cost").contains(figure.getName()))
+        .hasSize(2)
+        .allMatch(figure -> figure.getValue() <= 0.3);
   }
 
   private void otherSeriesLearnsNewClasses() throws InterruptedException {
