@@ -88,9 +88,9 @@
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
     <!-- Java collects the whole heap each time that one of its parts has to grow. Only Linux knows the option for huge pages. -->
     <test.jvm.memory>-Xms1g -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off</test.jvm.memory>
-    <!-- JVMs for the system tests. The fast ones wait a third of their time; the slow ones keep two cores busy. -->
-    <test.forks>3</test.forks>
-    <!-- Otherwise, the order of files decides, and the longest class may come last, in one fork alone. -->
+    <!-- Classes of system tests that run at once. The fast ones mostly wait; the slow ones keep two cores busy. -->
+    <test.classes>6</test.classes>
+    <!-- Otherwise, the order of files decides, and the longest class may come last and run alone. -->
     <surefire.runOrder>reversealphabetical</surefire.runOrder>
     <!-- Most tests are too short for Java's optimising compiler. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
@@ -680,8 +680,7 @@
       <properties>
         <tests.run>slow</tests.run>
         <tests.leave-out/>
-        <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
-        <test.forks>2</test.forks>
+        <test.classes>2</test.classes>
         <spotless.check.skip>true</spotless.check.skip>
       </properties>
     </profile>

@@ -141,4 +141,14 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>faults</id>
+      <properties>
+        <!-- The slow test runs the README's demo. -->
+        <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
+      </properties>
+    </profile>
+  </profiles>
 </project>

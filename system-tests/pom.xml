@@ -12,11 +12,6 @@
   <name>Coppice: system tests</name>
   <description>Tests that need a whole ring: brokers, aggregators, pruning services and agents.</description>
 
-  <properties>
-    <!-- Also for the slow tests: the optimising compiler would take a third of their CPU time. -->
-    <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
@@ -52,8 +47,17 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <!-- These modules are built last and their tests wait a lot, so a single JVM would leave a core idle. -->
-          <forkCount>${test.forks}</forkCount>
+          <!-- These tests wait a lot, so several classes run at once. They share a JVM, which loads and compiles Kafka only once. -->
+          <properties>
+            <configurationParameters>
+              junit.jupiter.execution.parallel.enabled = true
+              junit.jupiter.execution.parallel.mode.classes.default = concurrent
+              junit.jupiter.execution.parallel.config.strategy = fixed
+              junit.jupiter.execution.parallel.config.fixed.parallelism = ${test.classes}
+              junit.jupiter.execution.parallel.config.fixed.max-pool-size = ${test.classes}
+              junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
+            </configurationParameters>
+          </properties>
         </configuration>
       </plugin>
     </plugins>

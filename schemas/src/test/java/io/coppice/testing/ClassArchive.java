@@ -54,7 +54,7 @@ public final class ClassArchive {
    *
    * @param directory of the processes whose classes it holds
    */
-  public static void write(Path directory) throws IOException, InterruptedException {
+  public static synchronized void write(Path directory) throws IOException, InterruptedException {
     if (isFresh()) {
       return;
     }

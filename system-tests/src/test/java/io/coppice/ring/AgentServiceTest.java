@@ -43,9 +43,8 @@ class AgentServiceTest {
   private LocalRing ring;
 
   @BeforeEach
-  void open(LocalRing shared) throws InterruptedException {
+  void open(LocalRing shared) {
     ring = shared;
-    ring.tidyUp(); // the agent would take part in runs that other classes have left
   }
 
   @AfterEach

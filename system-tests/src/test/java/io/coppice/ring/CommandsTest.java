@@ -16,7 +16,6 @@ import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Topic;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -30,11 +29,6 @@ class CommandsTest {
   @BeforeAll
   static void open(LocalRing ring) {
     kafka = ring.kafka();
-  }
-
-  @AfterAll
-  static void tidyUp(LocalRing ring) throws InterruptedException {
-    ring.tidyUp();
   }
 
   @Test

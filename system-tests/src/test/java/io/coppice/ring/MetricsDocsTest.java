@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.agent.AgentService;
 import io.coppice.console.observe.MetricTable;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
@@ -30,6 +28,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -37,46 +36,42 @@ import org.junit.jupiter.api.io.TempDir;
  * new one to target/metrics.md.
  */
 @Tag("slow")
+@ExtendWith(SharedRing.class)
 class MetricsDocsTest {
 
-  @TempDir private Path streams;
   @TempDir private Path memory;
 
   @Test
-  void docsHaveTheTableOfAllMetrics() throws Exception {
-    Dataset train = SharedRing.first(600, Split.TRAIN);
-    Dataset test = SharedRing.first(50, Split.TEST);
-    try (LocalRing ring = new LocalRing(train, test, streams)) {
-      Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-      TrainingRun federated = measured("federated", 3, both);
-      federated.setEvaluation(new Evaluation(1, EvaluationMode.FEDERATED, 0));
-      RunDefinition central = ring.define(measured("central", 5, both));
-      writeGarbage(ring, central);
-      ring.startAgent(central, "agent-0");
-      ring.await(central, "an agent", l -> has(l, AgentAccepted.class));
-      submitInTheNameOf("agent-0", ring, central);
-      ring.await(central, "the rejection", l -> has(l, UpdateRejected.class));
-      ring.startAgent(central, "agent-1");
-      ring.finishAmidMutants(central);
-      RunDefinition second = ring.define(federated);
-      ring.startAgent(second, "agent-0");
-      ring.startAgent(second, "agent-1");
-      ring.finishAmidMutants(second);
-      Partners partners = new Partners("east", "north", "west");
-      String[] agents = {"agent-0", "agent-1", "agent-2"};
-      Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-      RunDefinition secret =
-          ring.define(ring.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
-      ring.startKeepers(partners, memory);
-      List.of(agents).forEach(agent -> ring.startAgent(secret, agent));
-      ring.finish(secret);
+  void docsHaveTheTableOfAllMetrics(LocalRing ring) throws Exception {
+    Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
+    TrainingRun federated = measured("federated", 3, both);
+    federated.setEvaluation(new Evaluation(1, EvaluationMode.FEDERATED, 0));
+    RunDefinition central = ring.define(measured("central", 5, both));
+    writeGarbage(ring, central);
+    ring.startAgent(central, "agent-0");
+    ring.await(central, "an agent", l -> has(l, AgentAccepted.class));
+    submitInTheNameOf("agent-0", ring, central);
+    ring.await(central, "the rejection", l -> has(l, UpdateRejected.class));
+    ring.startAgent(central, "agent-1");
+    ring.finishAmidMutants(central);
+    RunDefinition second = ring.define(federated);
+    ring.startAgent(second, "agent-0");
+    ring.startAgent(second, "agent-1");
+    ring.finishAmidMutants(second);
+    Partners partners = new Partners("east", "north", "west");
+    String[] agents = {"agent-0", "agent-1", "agent-2"};
+    Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
+    RunDefinition secret =
+        ring.define(ring.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
+    ring.startKeepers(partners, memory);
+    List.of(agents).forEach(agent -> ring.startAgent(secret, agent));
+    ring.finish(secret);
 
-      try (AgentService bystander = ring.bystander("agent-2")) {
-        assertThat(bystander.phases()).isEmpty();
-        String table = MetricTable.of(ring.scrape());
-        Files.writeString(Path.of("target", "metrics.md"), table);
-        assertThat(MetricTable.docs()).contains(table);
-      }
+    try (AgentService bystander = ring.bystander("agent-2")) {
+      assertThat(bystander.phases()).isEmpty();
+      String table = MetricTable.of(ring.scrape());
+      Files.writeString(Path.of("target", "metrics.md"), table);
+      assertThat(MetricTable.docs()).contains(table);
     }
   }
 

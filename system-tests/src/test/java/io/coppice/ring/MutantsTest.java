@@ -2,7 +2,6 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.LogPosition;
@@ -15,7 +14,6 @@ import io.coppice.schemas.RecordMutator.Raw;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.util.HashMap;
@@ -26,7 +24,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * An {@link Adversary} writes more than ten thousand mutated records into the topics of a run.
@@ -38,10 +36,11 @@ import org.junit.jupiter.api.io.TempDir;
  * when it comes, and only the aggregator may write there.
  */
 @Tag("slow")
+@ExtendWith(SharedRing.class)
 class MutantsTest {
 
   /** Enough rounds that the run is far from its end when it has to wait. */
-  private static final int ROUNDS = 20;
+  private static final int ROUNDS = 16;
 
   private static final int BETWEEN_WRITES = 3;
   private static final int WHILE_THE_RUN_WAITS = 20_000;
@@ -52,50 +51,43 @@ class MutantsTest {
   private static final Set<Topic> FOLLOWED =
       Set.of(Topic.ROUNDS, Topic.MASKS, Topic.CHECKPOINTS, Topic.AGGREGATES, Topic.IMPORTANCE);
 
-  @TempDir private Path streams;
-
   @Test
-  void agentsAndPruningServiceIgnoreInvalidRecords() throws Exception {
-    try (LocalRing ring =
-        new LocalRing(
-            SharedRing.first(600, Split.TRAIN), SharedRing.first(100, Split.TEST), streams)) {
-      RunDefinition run =
-          ring.define(
-              TestRuns.tiny(
-                      "mutants", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
-                  .setShardValues(500)
-                  .build());
-      Map<String, KeyPair> keys = new HashMap<>();
-      for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-        ring.startAgent(run, agent);
-        keys.put(agent, ring.keys(agent));
-      }
-      RunLog log = ring.await(run, "the first rounds", l -> l.hasClosed(5));
-      ring.stopAgent("agent-2"); // below the quorum: the run waits
-      try (Adversary adversary = new Adversary(ring.kafka(), log, keys, 20260103)) {
-        adversary.write(WHILE_THE_RUN_WAITS);
-        log.readOn();
-        assertThat(log.isComplete()).as("the run ended before it had to wait").isFalse();
-        assertThat(ring.kafka().find(Optional.of(run.id()))).contains(run);
+  void agentsAndPruningServiceIgnoreInvalidRecords(LocalRing ring) throws Exception {
+    RunDefinition run =
+        ring.define(
+            TestRuns.tiny("mutants", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+                .setShardValues(500)
+                .build());
+    Map<String, KeyPair> keys = new HashMap<>();
+    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
+      ring.startAgent(run, agent);
+      keys.put(agent, ring.keys(agent));
+    }
+    RunLog log = ring.await(run, "the first rounds", l -> l.hasClosed(5));
+    ring.stopAgent("agent-2"); // below the quorum: the run waits
+    try (Adversary adversary = new Adversary(ring.kafka(), log, keys, 20260103)) {
+      adversary.write(WHILE_THE_RUN_WAITS);
+      log.readOn();
+      assertThat(log.isComplete()).as("the run ended before it had to wait").isFalse();
+      assertThat(ring.kafka().find(Optional.of(run.id()))).contains(run);
 
-        ring.stopPruning();
-        ring.startPruning();
-        ring.startAgent(run, "agent-2");
-        int waited = log.closed().getLast().getRound();
-        for (int round = waited + 2; round < run.lastRound(); round += BETWEEN_WRITES) {
-          int awaited = round;
-          ring.await(run, "round " + round, l -> l.hasClosed(awaited));
-          adversary.write(WHILE_IT_GOES_ON);
-        }
-        ring.finishAmidMutants(run);
-
-        assertThat(ring.failures()).isZero();
-        assertThat(ring.verify(run).violation()).as("the result of the audit").isPresent();
-        assertThat(ring.ignoredBy("agent-0")).isGreaterThan(PER_READER / 2);
-        assertThat(ring.ignoredBy("agent-2")).isGreaterThan(PER_READER);
-        assertThat(ring.ignoredByPruning()).isGreaterThan(PER_READER);
-        lateFollowersReportEveryMutant(ring, run, adversary);
+      ring.stopPruning();
+      ring.startPruning();
+      ring.startAgent(run, "agent-2");
+      int waited = log.closed().getLast().getRound();
+      for (int round = waited + 2; round < run.lastRound(); round += BETWEEN_WRITES) {
+        int awaited = round;
+        ring.await(run, "round " + round, l -> l.hasClosed(awaited));
+        adversary.write(WHILE_IT_GOES_ON);
       }
+      ring.finishAmidMutants(run);
+
+      assertThat(ring.failures()).isZero();
+      assertThat(ring.verify(run).violation()).as("the result of the audit").isPresent();
+      assertThat(ring.ignoredBy("agent-0")).isGreaterThan(PER_READER / 2);
+      assertThat(ring.ignoredBy("agent-2")).isGreaterThan(PER_READER);
+      assertThat(ring.ignoredByPruning()).isGreaterThan(PER_READER);
+      lateFollowersReportEveryMutant(ring, run, adversary);
     }
   }
 

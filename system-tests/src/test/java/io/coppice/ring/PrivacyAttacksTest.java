@@ -44,7 +44,6 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.apache.avro.generic.IndexedRecord;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -75,11 +74,6 @@ class PrivacyAttacksTest {
     open = play("attacked-open", false, ALL);
     secret = play("attacked-private", true, ALL);
     ring.finish(secret.run());
-  }
-
-  @AfterAll
-  static void tidyUp() throws InterruptedException {
-    ring.tidyUp();
   }
 
   private static RunLog play(String id, boolean isPrivate, String... agents) throws Exception {

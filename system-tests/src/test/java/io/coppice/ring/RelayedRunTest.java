@@ -3,7 +3,6 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.learning.data.Split;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners;
 import io.coppice.relay.RelayServer;
@@ -34,10 +33,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs whose partners have no way to the brokers but a relay, behind a proxy with a password. */
 @Tag("slow")
+@ExtendWith(SharedRing.class)
 class RelayedRunTest {
 
   private static final String PASSWORD = "clinic:pass%20w%C3%B6rd";
@@ -55,12 +56,8 @@ class RelayedRunTest {
   private TestProxy proxy;
 
   @BeforeEach
-  void open() throws Exception {
-    ring =
-        new LocalRing(
-            SharedRing.first(600, Split.TRAIN),
-            SharedRing.first(100, Split.TEST),
-            directory.resolve("streams"));
+  void open(LocalRing shared) throws Exception {
+    ring = shared;
     coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + freePort());
     relay = startRelay();
     proxy = new TestProxy(coalition.address().getPort(), "clinic:pass w\u00f6rd");
@@ -79,7 +76,8 @@ class RelayedRunTest {
 
   @AfterEach
   void close() throws Exception {
-    ring.close();
+    ring.tidyUp();
+    ring.setWays(_ -> ring.kafka());
     relay.close();
     proxy.close();
   }

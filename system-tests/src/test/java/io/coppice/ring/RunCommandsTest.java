@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
-import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
@@ -20,12 +19,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Starts several runs from files, and watches, stops and resumes them from the command line. */
+@ExtendWith(SharedRing.class)
 class RunCommandsTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -35,17 +35,8 @@ class RunCommandsTest {
   private static LocalRing ring;
 
   @BeforeAll
-  static void start() throws InterruptedException {
-    ring =
-        new LocalRing(
-            SharedRing.first(400, Split.TRAIN),
-            SharedRing.first(50, Split.TEST),
-            temporary.resolve("streams"));
-  }
-
-  @AfterAll
-  static void stop() {
-    ring.close();
+  static void open(LocalRing shared) {
+    ring = shared;
   }
 
   private static Path file(String name, String text) throws IOException {

@@ -11,9 +11,8 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Gives all tests the same ring. It starts with the first test that needs it and ends after the
- * last test. A test that stops a part of it must start that part again. One that leaves runs
- * unfinished calls {@link LocalRing#tidyUp}.
+ * Gives the tests of a class one ring, which ends after the last of them. A test that stops a part
+ * of it must start that part again. One that leaves runs unfinished calls {@link LocalRing#tidyUp}.
  */
 final class SharedRing implements ParameterResolver {
 
@@ -26,16 +25,18 @@ final class SharedRing implements ParameterResolver {
 
   @Override
   public LocalRing resolveParameter(ParameterContext parameter, ExtensionContext context) {
+    if (context.getTestMethod().isPresent()) {
+      return resolveParameter(parameter, context.getParent().orElseThrow());
+    }
     return context
-        .getRoot()
         .getStore(ExtensionContext.Namespace.GLOBAL)
         .getOrComputeIfAbsent(LocalRing.class, type -> start(), LocalRing.class);
   }
 
   private static LocalRing start() {
     try {
-      return new LocalRing(
-          first(600, Split.TRAIN), first(100, Split.TEST), Files.createTempDirectory("ring"));
+      Path streams = Files.createTempDirectory(Path.of("target"), "ring");
+      return new LocalRing(first(600, Split.TRAIN), first(100, Split.TEST), streams);
     } catch (Exception e) {
       throw new AssertionError(e);
     }
