@@ -34,6 +34,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -48,7 +50,7 @@ import org.apache.kafka.common.GroupState;
  */
 abstract class Ring implements AutoCloseable {
 
-  static final int SHARD_PARTITIONS = 4;
+  static final int SHARD_PARTITIONS = 2;
   static final int RUN_PARTITIONS = 2;
   static final Sizing SIZING = new Sizing(SHARD_PARTITIONS, RUN_PARTITIONS, Optional.empty());
 
@@ -117,7 +119,9 @@ abstract class Ring implements AutoCloseable {
 
   /** Stops all keepers side by side, because each waits for its last poll. */
   void stopKeepers() {
-    keepers.values().parallelStream().forEach(KeeperService::close);
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      keepers.values().forEach(keeper -> threads.execute(keeper::close));
+    }
     keepers.clear();
   }
 

@@ -195,7 +195,7 @@ class TamperTest {
             log -> log.remove(original.all(Topic.SUBMISSIONS).getFirst())),
         row(
             "deleted aggregate",
-            aggregate(ROUND, 9),
+            aggregate(ROUND, 5 + Ring.SHARD_PARTITIONS),
             "shard",
             log -> log.remove(aggregate(ROUND, 5))),
         row("deleted mask", masks.get(2), "version", log -> log.remove(masks.get(1))),
