@@ -14,26 +14,17 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogRecord;
-import io.coppice.schemas.AggregateShard;
-import io.coppice.schemas.CheckpointShard;
-import io.coppice.schemas.CloseReason;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Contributor;
-import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LedgerEntry;
-import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
-import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Definitions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
@@ -44,8 +35,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Edits the log of a finished run on the broker's disk. Every case has its own copy of the
- * directory. {@link TamperTest} has the changes that are possible in memory.
+ * Edits the log of a finished run on the broker's disk: a changed record, a wrong checksum, a gap
+ * and a cut. Every case has its own copy of the directory. {@link TamperTest} tries all kinds of
+ * records in memory.
  */
 @Tag("slow")
 class DiskTamperTest {
@@ -145,20 +137,6 @@ class DiskTamperTest {
   }
 
   @Test
-  void rewrittenButUnchangedLogVerifies() throws Exception {
-    for (Topic topic : List.of(Topic.UPDATES, Topic.AGGREGATES, Topic.CHECKPOINTS)) {
-      for (int p = 0; p < Ring.SHARD_PARTITIONS; p++) {
-        surgeon.copy(topic, p);
-      }
-    }
-    surgeon.copy(Topic.ROUNDS, closed(0).partition());
-    Verification verification = verify();
-    assertThat(verification.violation()).isEmpty();
-    assertThat(verification.finished()).isTrue();
-    assertThat(verification.lastRound()).isEqualTo(ROUNDS - 1);
-  }
-
-  @Test
   void findsAChangedBitInAnUpdate() throws Exception {
     LogRecord update = update("agent-1", 2, 5);
     surgeon.change(
@@ -187,79 +165,12 @@ class DiskTamperTest {
   }
 
   @Test
-  void findsAChangedBitInAnAggregateWithANewDigest() throws Exception {
-    LogRecord aggregate =
-        records.first(
-            Topic.AGGREGATES,
-            AggregateShard.class,
-            a -> a.getRound() == 1 && a.getShard() == Ring.SHARD_PARTITIONS + 1);
-    surgeon.change(
-        aggregate,
-        AggregateShard.class,
-        a -> {
-          a.setValues(withBitFlipped(a.getValues()));
-          a.setDigest(ContentDigest.of(a));
-          return a;
-        });
-    assertIsAt(violation(), aggregate, "values");
-  }
-
-  @Test
-  void findsAChangedBitInAMask() throws Exception {
-    LogRecord mask = records.first(Topic.MASKS, MaskPublished.class, m -> m.getVersion() == 1);
-    surgeon.change(
-        mask,
-        MaskPublished.class,
-        m -> {
-          LayerMask first = m.getLayers().getFirst();
-          first.setBitmap(withBitFlipped(first.getBitmap()));
-          return m;
-        });
-    assertIsAt(violation(), mask, "digest");
-  }
-
-  @Test
-  void findsAChangedBitInACheckpointWithANewDigest() throws Exception {
-    LogRecord checkpoint =
-        records.first(
-            Topic.CHECKPOINTS, CheckpointShard.class, c -> c.getRound() > 0 && c.getShard() == 2);
-    surgeon.change(
-        checkpoint,
-        CheckpointShard.class,
-        c -> {
-          c.setValues(withBitFlipped(c.getValues()));
-          c.setDigest(ContentDigest.of(c));
-          return c;
-        });
-    assertIsAt(violation(), checkpoint, "values");
-  }
-
-  @Test
-  void findsADeletedSubmission() throws Exception {
-    LogRecord submission =
-        records.first(
-            Topic.SUBMISSIONS,
-            UpdateSubmitted.class,
-            s -> s.getRound() == 2 && s.getAgentId().equals("agent-1"));
-    surgeon.remove(submission);
-    assertIsAt(violation(), closed(2), "contributors[1].submissionDigest");
-  }
-
-  @Test
   void findsADeletedUpdate() throws Exception {
     LogRecord update = update("agent-0", 2, 6);
     surgeon.remove(update);
     Violation violation = violation();
     assertIsAt(violation, update, "");
     assertThat(violation.what()).startsWith("The record is missing, but aggregates-");
-  }
-
-  @Test
-  void findsSwappedUpdates() throws Exception {
-    LogRecord one = update("agent-0", 1, 2);
-    LogRecord other = update("agent-1", 1, 2);
-    surgeon.swap(one, other);
-    assertIsAt(violation(), one.offset() < other.offset() ? one : other, "agentId");
   }
 
   @Test
@@ -271,22 +182,5 @@ class DiskTamperTest {
     assertThat(violation.topic()).isEqualTo(Topic.ROUNDS);
     assertThat(violation.partition()).isEqualTo(closed(2).partition());
     assertThat(violation.what()).startsWith("The ledger ends with round 1");
-  }
-
-  @Test
-  void findsARemovedContributor() throws Exception {
-    LogRecord round = closed(1);
-    surgeon.change(
-        round,
-        LedgerEntry.class,
-        entry -> {
-          RoundClosed closed = (RoundClosed) entry.getEvent();
-          assertThat(closed.getReason()).isEqualTo(CloseReason.ALL_REPORTED);
-          List<Contributor> kept = List.of(closed.getContributors().getFirst());
-          closed.setContributors(kept);
-          closed.setDigest(ContentDigest.of(entry.getRunId(), closed));
-          return entry;
-        });
-    assertIsAt(violation(), round, "contributors");
   }
 }

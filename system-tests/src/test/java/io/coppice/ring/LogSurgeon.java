@@ -84,27 +84,9 @@ final class LogSurgeon {
         (offset, value) -> offset == record.offset() ? null : value);
   }
 
-  /** Swaps the values of two records of a partition. */
-  void swap(LogRecord one, LogRecord other) {
-    assertThat(one.partition()).isEqualTo(other.partition());
-    ByteBuffer first = value(one);
-    ByteBuffer second = value(other);
-    rewrite(
-        one.topic(),
-        one.partition(),
-        Long.MAX_VALUE,
-        (offset, value) ->
-            offset == one.offset() ? second : offset == other.offset() ? first : value);
-  }
-
   /** Removes a record and all later ones of its partition. */
   void truncate(LogRecord from) {
     rewrite(from.topic(), from.partition(), from.offset(), (offset, value) -> value);
-  }
-
-  /** Writes all batches of a partition again without a change. */
-  void copy(Topic topic, int partition) {
-    rewrite(topic, partition, Long.MAX_VALUE, (offset, value) -> value);
   }
 
   /**
@@ -133,20 +115,6 @@ final class LogSurgeon {
       int value = bytes.read();
       bytes.seek(position);
       bytes.write(value ^ 1);
-    }
-  }
-
-  private ByteBuffer value(LogRecord at) {
-    Path segment = segment(at.topic(), at.partition());
-    try (FileRecords records = FileRecords.open(segment.toFile())) {
-      for (Record record : records.records()) {
-        if (record.offset() == at.offset()) {
-          return ByteBuffer.wrap(Utils.toArray(record.value()));
-        }
-      }
-      throw new AssertionError(at.position() + " is not in " + segment);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
     }
   }
 
