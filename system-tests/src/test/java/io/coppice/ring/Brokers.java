@@ -1,23 +1,32 @@
 package io.coppice.ring;
 
+import io.coppice.embedded.EmbeddedRegistry;
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.TopicCatalogue;
+import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.JavaProcess;
 import java.io.BufferedWriter;
-import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kafka.Kafka;
+import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.metadata.storage.Formatter;
 import org.apache.kafka.server.common.MetadataVersion;
@@ -35,7 +44,7 @@ final class Brokers implements AutoCloseable {
   private static final String CONTROLLER = "CONTROLLER";
 
   private final Path directory;
-  private final FreePorts ports;
+  private final FreePorts ports = new FreePorts();
   private final int count;
   private final List<String> parties;
   private final String clusterId = Uuid.randomUuid().toString();
@@ -45,15 +54,16 @@ final class Brokers implements AutoCloseable {
   private final List<Line> lines = new ArrayList<>();
   private final List<Integer> controllers;
   private final List<Integer> direct;
+  private final Admin admin;
+  private EmbeddedRegistry registry;
 
   /**
-   * Starts so many brokers.
+   * Prepares so many brokers. {@link #start} starts them.
    *
    * @param parties the parties with a line of their own; their names are names of listeners
    */
-  Brokers(Path directory, FreePorts ports, int count, List<String> parties) throws Exception {
+  Brokers(Path directory, int count, List<String> parties) throws Exception {
     this.directory = directory;
-    this.ports = ports;
     this.count = count;
     this.parties = parties;
     this.controllers = newPorts();
@@ -65,7 +75,16 @@ final class Brokers implements AutoCloseable {
     for (int node = 1; node <= count; node++) {
       processes.add(prepare(node));
     }
+    this.admin = Admin.create(Map.of("bootstrap.servers", bootstrap()));
+  }
+
+  /** Starts the brokers, and a schema registry in this process. Creates the topics. */
+  ClusterConfig start() throws InterruptedException {
     processes.forEach(JavaProcess::start);
+    awaitInStep();
+    new TopicCatalogue(ClusterConfig.DEFAULT_TOPIC_PREFIX).ensure(admin, Ring.SIZING);
+    registry = EmbeddedRegistry.start(bootstrap(), 0);
+    return new ClusterConfig(bootstrap(), registry.url());
   }
 
   private List<Integer> newPorts() {
@@ -187,11 +206,8 @@ final class Brokers implements AutoCloseable {
     return direct.stream().map(Brokers::address).collect(Collectors.joining(","));
   }
 
-  /** The addresses for a party, through its own lines if it has any. */
+  /** The addresses for a party, through its own lines. */
   String bootstrap(String party) {
-    if (!parties.contains(party)) {
-      return bootstrap();
-    }
     return entrances.get(party).stream().map(Brokers::address).collect(Collectors.joining(","));
   }
 
@@ -205,18 +221,47 @@ final class Brokers implements AutoCloseable {
     return conditions.get(party);
   }
 
-  /**
-   * One of the brokers.
-   *
-   * @param node 1 to their number
-   */
-  JavaProcess node(int node) {
+  Admin admin() {
+    return admin;
+  }
+
+  /** The broker that leads the partition of a run's ledger. */
+  JavaProcess leaderOf(RunDefinition run) throws InterruptedException, ExecutionException {
+    String topic = Topic.ROUNDS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX);
+    var partitions =
+        admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();
+    int node = partitions.get(LogKeys.runPartition(run.id(), partitions.size())).leader().id();
     return processes.get(node - 1);
   }
 
-  /** Number of brokers. */
-  int count() {
-    return count;
+  /** Waits until all replicas of all partitions are in sync. */
+  void awaitInStep() {
+    Await.until(
+        "all replicas are in sync",
+        () -> {
+          processes.forEach(JavaProcess::checkHealth);
+          return inStep() == count;
+        },
+        () -> processes.stream().map(JavaProcess::lastLine).collect(Collectors.joining("\n")));
+  }
+
+  /**
+   * The smallest number of replicas in sync of any partition. Without topics, the number of
+   * brokers.
+   */
+  private int inStep() {
+    try {
+      int least = admin.describeCluster().nodes().get().size();
+      Set<String> topics = admin.listTopics().names().get();
+      for (var topic : admin.describeTopics(topics).allTopicNames().get().values()) {
+        for (var partition : topic.partitions()) {
+          least = Math.min(least, partition.isr().size());
+        }
+      }
+      return least;
+    } catch (Exception e) {
+      return 0;
+    }
   }
 
   List<JavaProcess> processes() {
@@ -224,7 +269,11 @@ final class Brokers implements AutoCloseable {
   }
 
   @Override
-  public void close() throws IOException {
+  public void close() {
+    admin.close(Duration.ZERO);
+    if (registry != null) {
+      registry.close();
+    }
     processes.forEach(JavaProcess::close);
     lines.forEach(Line::close);
   }

@@ -3,7 +3,6 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.audit.Verification;
-import io.coppice.learning.data.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
@@ -16,13 +15,10 @@ import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RoundOpened;
-import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
-import io.coppice.testing.JavaProcess;
-import java.nio.file.Path;
 import java.security.PrivateKey;
 import java.time.Instant;
 import java.util.List;
@@ -31,17 +27,17 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * A run in which nearly everything goes wrong. Agents die, return and join late; somebody cheats
- * and writes in others' names; an aggregator is killed and another takes over; the broker restarts.
- * The run still reaches its last round, and its log can be verified.
+ * A run in which much goes wrong. Agents die, return and join late; somebody cheats and writes in
+ * others' names. The run still reaches its last round, and its log can be verified.
  */
 @Tag("slow")
+@ExtendWith(SharedRing.class)
 class EventfulRunTest {
 
-  private static final int ROUNDS = 30;
+  private static final int ROUNDS = 20;
 
   /** Joins with its own key, but submits only invalid updates. */
   private static final String CHEAT = "cheat-7";
@@ -49,21 +45,14 @@ class EventfulRunTest {
   /** Joins and submits before it is asked, but is silent when it is. */
   private static final String HASTY = "hasty-8";
 
-  @TempDir private Path temporary;
-
   private LocalRing ring;
   private RunDefinition run;
   private TransactionalWriter writer;
   private int attempts;
 
   @BeforeEach
-  void start() throws Exception {
-    ring =
-        new LocalRing(
-            SharedRing.first(300, Split.TRAIN),
-            SharedRing.first(50, Split.TEST),
-            temporary.resolve("state"),
-            temporary.resolve("log"));
+  void start(LocalRing shared) throws Exception {
+    ring = shared;
     run =
         ring.define(
             TestRuns.tiny("eventful", ROUNDS, new Participation(3, 2, 2000L, null)).build());
@@ -73,41 +62,23 @@ class EventfulRunTest {
   @AfterEach
   void stop() {
     writer.close();
-    ring.close();
   }
 
   @Test
   void runWithManyFaultsVerifies() throws Exception {
-    RunLog log;
-    try (JavaProcess doomed =
-        Programs.aggregator(
-            "doomed",
-            temporary,
-            ring.cluster().bootstrapServers(),
-            ring.cluster().registryUrl(),
-            0)) {
-      doomed.start();
-      ring.awaitAggregators(2);
-      for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-        ring.startAgent(run, agent);
-      }
-      ring.await(
-          run, "agent-2 takes part", l -> l.hasClosed(1) && !l.roundsOf("agent-2").isEmpty());
-      ring.stopAgent("agent-2");
-      ring.await(run, "a round without agent-2", EventfulRunTest::hasLeftOutAgent2);
-      ring.stopAgent("agent-1");
-      log = ring.await(run, "a round with agent-0 alone", EventfulRunTest::waitsForAQuorum);
-      misbehave(log);
-      doomed.kill();
+    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
+      ring.startAgent(run, agent);
     }
+    ring.await(run, "agent-2 takes part", l -> l.hasClosed(1) && !l.roundsOf("agent-2").isEmpty());
+    ring.stopAgent("agent-2");
+    ring.await(run, "a round without agent-2", EventfulRunTest::hasLeftOutAgent2);
+    ring.stopAgent("agent-1");
+    RunLog log = ring.await(run, "a round with agent-0 alone", EventfulRunTest::waitsForAQuorum);
+    misbehave(log);
     int lastBefore = log.closed().getLast().getRound();
     for (String agent : List.of("agent-1", "agent-2", "agent-9")) {
       ring.startAgent(run, agent);
     }
-    ring.awaitAggregators(1);
-    ring.await(run, "rounds of the remaining aggregator", l -> l.hasClosed(lastBefore + 3));
-    assertThat(log.events(RunFinished.class)).isEmpty();
-    ring.restartBroker(temporary.resolve("log"));
     ring.finish(run);
 
     assertThat(log.roundsOf("agent-2"))

@@ -106,22 +106,6 @@ final class LocalRing extends Ring {
     return kafka;
   }
 
-  /**
-   * Restarts broker and registry on the same ports while everybody uses them.
-   *
-   * @param log the directory that the ring was started with
-   */
-  void restartBroker(Path log) {
-    embedded.close();
-    embedded =
-        EmbeddedCluster.start(
-            log, port(cluster().bootstrapServers()), port(cluster().registryUrl()), SIZING);
-  }
-
-  private static int port(String address) {
-    return Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
-  }
-
   void startAggregator() throws InterruptedException {
     aggregator =
         new AggregatorService(

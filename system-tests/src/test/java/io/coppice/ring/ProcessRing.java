@@ -1,18 +1,14 @@
 package io.coppice.ring;
 
 import io.coppice.aggregator.AggregatorConfig;
-import io.coppice.embedded.EmbeddedRegistry;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.KeyFiles;
 import io.coppice.schemas.keys.TrustedKeysFile;
-import io.coppice.testing.FreePorts;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Partners;
 import io.coppice.testing.SmallMnist;
@@ -20,21 +16,17 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * A ring whose brokers, aggregators, pruning services and agents are processes. A test can kill,
+ * A ring whose broker, aggregators, pruning services and agents are processes. A test can kill,
  * freeze, disconnect or restart each of them while a run continues. Only the schema registry is in
  * the test's process.
  */
@@ -66,42 +58,28 @@ final class ProcessRing extends Ring {
   private final List<JavaProcess> guests = new ArrayList<>();
   private final List<JavaProcess> all = new ArrayList<>();
   private final Set<String> unfinished = new TreeSet<>();
-  private Admin admin;
-  private Log kafka;
-  private EmbeddedRegistry registry;
+  private final Log kafka;
 
   /**
-   * Starts a ring with two agents, which take part in every run. Waits until the services share the
-   * work.
-   *
-   * @param brokerCount 1 to 3
-   * @param lines the parties with their own line: {@link #VICTIM}, {@link #PRUNING}, {@link
-   *     #KEEPER}
+   * Starts a broker, two aggregators, two pruning services, and two agents that take part in every
+   * run. Waits until the services share the work.
    */
-  ProcessRing(
-      Path directory, int brokerCount, int aggregatorCount, int pruningCount, String... lines)
-      throws Exception {
+  ProcessRing(Path directory) throws Exception {
     this.directory = directory;
     this.data =
         SmallMnist.write(directory.resolve("data"), TRAINING_IMAGES, TEST_IMAGES).toAbsolutePath();
-    this.brokers = new Brokers(directory, new FreePorts(), brokerCount, List.of(lines));
+    this.brokers = new Brokers(directory, 1, List.of(VICTIM, PRUNING, KEEPER));
     all.addAll(brokers.processes());
     try {
-      this.admin = Admin.create(Map.of("bootstrap.servers", brokers.bootstrap()));
-      createTopics();
-      this.registry = EmbeddedRegistry.start(brokers.bootstrap(), 0);
-      this.kafka = Log.of(new ClusterConfig(brokers.bootstrap(), registry.url()));
-      for (int i = 1; i <= aggregatorCount; i++) {
+      this.kafka = Log.of(brokers.start());
+      for (int i = 1; i <= 2; i++) {
         aggregators.add(start(aggregator(i)));
-      }
-      for (int i = 1; i <= pruningCount; i++) {
         pruning.add(start(pruning(i)));
       }
       for (int i = 0; i < AGENTS; i++) {
         agents.add(start(agent(i, i == AGENTS - 1 ? VICTIM : null)));
       }
-      awaitAggregators(aggregatorCount);
-      awaitPruning(pruningCount);
+      awaitEverybody();
     } catch (Exception | Error e) {
       System.err.println(output());
       close();
@@ -109,14 +87,11 @@ final class ProcessRing extends Ring {
     }
   }
 
-  private void createTopics() throws Exception {
-    await("all brokers are there", () -> brokersInStep() == brokers.count());
-    new TopicCatalogue(ClusterConfig.DEFAULT_TOPIC_PREFIX).ensure(admin, SIZING);
-  }
-
   private JavaProcess aggregator(int number) {
-    return Programs.aggregator(
-        "aggregator-" + number, directory, brokers.bootstrap(), registry.url(), 0);
+    String name = "aggregator-" + number;
+    String state = directory.resolve(name).toString();
+    return program(name, null, 160, "aggregator")
+        .arguments(List.of("--state-dir", state, "--commit-interval", "200"));
   }
 
   private JavaProcess pruning(int number) {
@@ -132,9 +107,16 @@ final class ProcessRing extends Ring {
   private JavaProcess program(
       String name, String line, int heap, String command, String... clientProperties) {
     List<String> properties =
-        new ArrayList<>(List.of("session.timeout.ms=5000", "heartbeat.interval.ms=500"));
+        new ArrayList<>(
+            List.of("client.id=" + name, "session.timeout.ms=5000", "heartbeat.interval.ms=500"));
     properties.add("transaction.timeout.ms=10000"); // readers wait for a dead writer that long
     properties.addAll(List.of(clientProperties));
+    Path file = directory.resolve(name + "-client.properties");
+    try {
+      Files.write(file, properties);
+    } catch (IOException e) {
+      throw new AssertionError(e);
+    }
     return Programs.program(
             name,
             directory,
@@ -143,10 +125,9 @@ final class ProcessRing extends Ring {
                 "--bootstrap",
                 line == null ? brokers.bootstrap() : brokers.bootstrap(line),
                 "--registry",
-                registry.url(),
+                cluster().registryUrl(),
                 "--command-config",
-                Programs.clientProperties(name, directory, properties.toArray(String[]::new))
-                    .toString(),
+                file.toString(),
                 "--http-port",
                 "0"))
         .heap(heap);
@@ -271,24 +252,6 @@ final class ProcessRing extends Ring {
                 LogKeys.runPartition(run.id(), RUN_PARTITIONS))));
   }
 
-  /** The broker that leads the partition of a run's ledger. */
-  int leaderOf(RunDefinition run) {
-    String topic = cluster().name(Topic.ROUNDS);
-    try {
-      return admin
-          .describeTopics(List.of(topic))
-          .allTopicNames()
-          .get()
-          .get(topic)
-          .partitions()
-          .get(LogKeys.runPartition(run.id(), RUN_PARTITIONS))
-          .leader()
-          .id();
-    } catch (InterruptedException | ExecutionException e) {
-      throw new AssertionError(e);
-    }
-  }
-
   /** The pruning service that looks after a run. */
   JavaProcess keeperOf(RunDefinition run) {
     return named(
@@ -307,7 +270,7 @@ final class ProcessRing extends Ring {
   }
 
   private String ownerOf(String group, TopicPartition partition) {
-    return describe(admin, group).stream()
+    return describe(brokers.admin(), group).stream()
         .flatMap(found -> found.members().stream())
         .filter(m -> m.assignment().topicPartitions().contains(partition))
         .findFirst()
@@ -317,38 +280,9 @@ final class ProcessRing extends Ring {
 
   /** Waits until all processes run and share the work. */
   private void awaitEverybody() {
-    awaitBrokersInStep();
+    brokers.awaitInStep();
     awaitAggregators(aggregators.size());
-    awaitPruning(pruning.size());
-  }
-
-  /** Waits until so many pruning services share the runs. */
-  private void awaitPruning(int instances) {
-    awaitGroup(cluster().topicPrefix() + "pruning-service", instances);
-  }
-
-  /** Waits until all replicas of all partitions are in sync. */
-  void awaitBrokersInStep() {
-    await("all replicas are in sync", () -> brokersInStep() == brokers.count());
-  }
-
-  /**
-   * The smallest number of replicas in sync of any partition. Without topics, the number of
-   * brokers.
-   */
-  private int brokersInStep() {
-    try {
-      int least = admin.describeCluster().nodes().get().size();
-      Set<String> topics = admin.listTopics().names().get();
-      for (var topic : admin.describeTopics(topics).allTopicNames().get().values()) {
-        for (var partition : topic.partitions()) {
-          least = Math.min(least, partition.isr().size());
-        }
-      }
-      return least;
-    } catch (Exception e) {
-      return 0;
-    }
+    awaitGroup(cluster().topicPrefix() + "pruning-service", pruning.size());
   }
 
   @Override
@@ -404,16 +338,10 @@ final class ProcessRing extends Ring {
   }
 
   @Override
-  public void close() throws IOException {
+  public void close() {
     closeLogs();
     stopKeepers();
     all.forEach(JavaProcess::close);
-    if (admin != null) {
-      admin.close(Duration.ZERO);
-    }
-    if (registry != null) {
-      registry.close();
-    }
     brokers.close();
   }
 }
