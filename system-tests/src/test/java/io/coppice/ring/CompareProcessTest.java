@@ -24,8 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class CompareProcessTest {
 
-  /** Enough rounds to kill a comparison in the middle of a run. Each takes a tenth of a second. */
-  private static final int ROUNDS = 12;
+  private static final int ROUNDS = 8;
 
   @TempDir private Path temporary;
 
@@ -36,7 +35,7 @@ class CompareProcessTest {
 
     JavaProcess killed = Programs.coppice(temporary, options(data, out, "none,prunefl")).start();
     killed.awaitLine("prunefl (2 of 2)");
-    killed.awaitLine("round 2 of 11: ");
+    killed.awaitLine("round 2 of 7: ");
     killed.kill();
     assertThat(out.resolve("none.csv")).exists();
     assertThat(out.resolve("prunefl.csv")).doesNotExist();
@@ -46,7 +45,7 @@ class CompareProcessTest {
     for (String policy : List.of("none", "prunefl", "reinit")) {
       assertThat(Files.readAllLines(out.resolve(policy + ".csv"))).hasSize(1 + ROUNDS);
     }
-    assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,11,");
+    assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,7,");
     assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Until accuracy"));
 
     List<String> changed = options(data, out, "none");
@@ -80,7 +79,8 @@ class CompareProcessTest {
         new ArrayList<>(List.of("compare", "--policies", policies, "--out", out.toString()));
     options.addAll(List.of("--data", data.toString(), "--set", "pruning.initial=false"));
     options.addAll(List.of("--rounds", String.valueOf(ROUNDS), "--agents", "2"));
-    options.addAll(List.of("--batch", "5", "--partition", "iid"));
+    options.addAll(List.of("--link", "1mbit")); // slow enough to kill it in time
+    options.addAll(List.of("--model", "logistic", "--batch", "5", "--partition", "iid"));
     options.addAll(List.of("--set", "evaluation.every=2", "--set", "pruning.reconfigure-every=4"));
     return options;
   }

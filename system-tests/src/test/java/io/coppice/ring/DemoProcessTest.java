@@ -12,6 +12,7 @@ import io.coppice.run.log.Log;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
+import io.coppice.testing.ClassArchive;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.ByteBuffer;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 class DemoProcessTest {
 
-  private static final int ROUNDS = 24;
+  private static final int ROUNDS = 12;
 
   @TempDir private Path temporary;
 
@@ -44,9 +45,12 @@ class DemoProcessTest {
     Path report = temporary.resolve("report.json");
 
     List<String> call = call(data, directory, report, ROUNDS);
+    call.addAll(
+        List.of("--model", "logistic", "--link", "1mbit")); // slow enough to kill it in time
     JavaProcess killed = Programs.coppice(temporary, call).start();
-    killed.awaitLine("round 4 of 23: ");
+    killed.awaitLine("round 4 of 11: ");
     killed.kill();
+    ClassArchive.write(temporary); // a demo has the classes of all programs
     assertThat(report).doesNotExist();
 
     Path key = directory.resolve("keys").resolve("agent-1.pem");
