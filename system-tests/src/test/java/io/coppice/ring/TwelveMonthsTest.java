@@ -148,11 +148,15 @@ class TwelveMonthsTest {
     return command("run status", run) + joins.values().stream().map(Command::output).toList();
   }
 
-  private void awaitEnd(String run) {
+  private void watch(String run) {
     assertThat(
             assertTimeoutPreemptively(
                 Await.LIMIT, () -> command("run watch", run), () -> situation(run)))
         .contains("Run " + run + " is finished");
+  }
+
+  private void awaitEnd(String run) {
+    watch(run);
     Await.until(
         run + " verifies",
         () -> attempt("audit verify", run).exitCode() == 0,
@@ -213,7 +217,7 @@ class TwelveMonthsTest {
     host.kill();
     operator.start("host", address).await("Ctrl-C ends it");
     joins.get(north).signal("CONT");
-    assertThat(command("run watch tumours-1")).contains("Run tumours-1 is finished.");
+    watch("tumours-1");
     assertThat(command("run status")).contains(CoppiceVersion.read() + ": east-agent, north-agent");
 
     assertThat(
@@ -244,6 +248,7 @@ class TwelveMonthsTest {
         "--run dense-1 --model logistic --pruning none --rounds 2 --data "
             + operator.file("test.csv"));
     command("run stop tumours-5");
+    operator.run("invite", "south"); // an open invitation must not halt a restart
     reboot(north);
     awaitEnd("dense-1");
     command("run resume tumours-5");
@@ -251,8 +256,6 @@ class TwelveMonthsTest {
   }
 
   private void southJoins() throws IOException {
-    operator.run("invite", "south");
-    reboot(north);
     assertThat(start("--from last:tumours-1")).contains("have not joined yet: south");
     awaitEnd("tumours-6");
 
