@@ -19,6 +19,7 @@ class BenchmarksTest {
                     new OptionsBuilder()
                         .param("network", "lenet5")
                         .param("density", "0.1")
+                        .param("agents", "2")
                         .mode(Mode.SingleShotTime)
                         .warmupIterations(0)
                         .measurementIterations(1)

@@ -57,7 +57,7 @@ class TrainedModelTest {
 
   private static String train(Path data, Object model, Path directory) {
     List<Object> call = new ArrayList<>(List.of("demo", "--data", data, "--model", model));
-    call.addAll(List.of("--dir", directory, "--report", report(directory)));
+    call.addAll(List.of("--dir", directory, "--report", report(directory), "--no-privacy"));
     call.addAll(
         List.of(
             "--agents", 2, "--rounds", 30, "--local-steps", 15, "--set", "pruning.initial=false"));

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code coppice tail} as a process on a log that grows. */
@@ -96,15 +97,6 @@ class TailProcessTest {
   }
 
   @Test
-  void fromBeginningShowsOldAndNewRecords() {
-    try (JavaProcess tail = start("--follow", "--from-beginning")) {
-      assertThat(tail.awaitLine("")).endsWith("round 0");
-      assertThat(tail.awaitLine("")).endsWith("round 1");
-      tail.awaitLine("round %,d".formatted(round + 10));
-    }
-  }
-
-  @Test
   void followWaitsForTheTopic() {
     String cluster =
         " --topic-prefix soon. --bootstrap %s --registry %s"
@@ -121,11 +113,18 @@ class TailProcessTest {
   }
 
   @Test
-  void endsSilentlyWhenItsOutputIsClosed() throws Exception {
+  @Timeout(value = 4, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void fromBeginningShowsOldAndNewRecordsUntilItsOutputIsClosed() throws Exception {
     Process tail =
-        Programs.coppice(directory, call("--follow")).builder().redirectErrorStream(true).start();
+        Programs.coppice(directory, call("--follow", "--from-beginning"))
+            .builder()
+            .redirectErrorStream(true)
+            .start();
     try (BufferedReader output = tail.inputReader(StandardCharsets.UTF_8)) {
-      output.readLine();
+      assertThat(output.readLine()).endsWith("round 0");
+      assertThat(output.readLine()).endsWith("round 1");
+      String later = "round %,d".formatted(round + 10);
+      assertThat(output.lines().anyMatch(line -> line.endsWith(later))).isTrue();
     }
     assertThat(tail.waitFor()).isZero();
   }

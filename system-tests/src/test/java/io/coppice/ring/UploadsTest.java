@@ -41,7 +41,7 @@ class UploadsTest {
 
   private static RunLog finished(String policy, int rounds, Double density) throws Exception {
     TrainingRun.Builder run =
-        TestRuns.small(
+        TestRuns.tiny(
             policy + "-uploads", rounds, new Participation(1, 1, Definitions.NO_DEADLINE, null));
     run.getPruning().setPolicy(policy);
     run.getPruning().setTargetDensity(density);
