@@ -557,15 +557,6 @@
             <removeUnusedImports/>
           </java>
         </configuration>
-        <executions>
-          <execution>
-            <id>format</id>
-            <phase>verify</phase>
-            <goals>
-              <goal>check</goal>
-            </goals>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>
@@ -681,7 +672,6 @@
         <tests.run>slow</tests.run>
         <tests.leave-out/>
         <test.classes>2</test.classes>
-        <spotless.check.skip>true</spotless.check.skip>
       </properties>
     </profile>
   </profiles>
