@@ -33,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -120,7 +121,11 @@ abstract class Ring implements AutoCloseable {
   /** Stops all keepers side by side, because each waits for its last poll. */
   void stopKeepers() {
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-      keepers.values().forEach(keeper -> threads.execute(keeper::close));
+      CompletableFuture.allOf(
+              keepers.values().stream()
+                  .map(keeper -> CompletableFuture.runAsync(keeper::close, threads))
+                  .toArray(CompletableFuture[]::new))
+          .join();
     }
     keepers.clear();
   }
