@@ -66,7 +66,7 @@ final class TestRuns {
   }
 
   /**
-   * The smallest network, for tests in which only the ledger counts. Its updates have as many
+   * The smallest network, for tests in which the network does not matter. Its updates have as many
    * shards as those of {@link #small}, but a 34th of the values.
    */
   static TrainingRun.Builder tiny(String id, int rounds, Participation participation) {
