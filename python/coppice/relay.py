@@ -8,7 +8,7 @@ import ssl
 import struct
 import threading
 import time
-import urllib.error
+import urllib.parse
 import urllib.request
 import uuid
 from collections.abc import Iterator
@@ -22,6 +22,7 @@ from coppice.refused import Refused
 WAIT = 20  # seconds that the relay waits for new records; some proxies cut silent connections after 30
 ANSWER = 30  # seconds for any answer
 FIRST_ANSWER = 5  # seconds for the very first attempt: a firewall may drop it without a word
+REUSE = 10  # seconds for which an idle connection is used again: a firewall may forget it without a word
 PATIENCE = 120  # seconds that a relay may be away; restarting it takes a few
 FOREVER = float("inf")
 MOST_LOGINS = 5
@@ -66,13 +67,10 @@ class Relay:
         self.was_reached = False
         self.patience: float = PATIENCE  # at least
         self.is_closed = False  # ends the threads that still use it
-        context = ssl.create_default_context()
+        self.tls = ssl.create_default_context()
         if certificate:
-            context.load_verify_locations(cadata=base64.b64decode(certificate))
-        handlers: list[urllib.request.BaseHandler] = [urllib.request.HTTPSHandler(context=context)]
-        if proxy:
-            handlers.append(urllib.request.ProxyHandler({"https": proxy}))
-        self.opener = urllib.request.build_opener(*handlers)
+            self.tls.load_verify_locations(cadata=base64.b64decode(certificate))
+        self.idle: list[tuple[float, http.client.HTTPConnection]] = []  # each with the time of its last answer
 
     def ask(
             self, method: str, path: str, body: bytes = b"", wait: float = 0, patience: float = PATIENCE,
@@ -113,23 +111,25 @@ class Relay:
         while True:
             if self.is_closed:
                 raise RelayError(0, f"The connection to {self.address} is closed.")
-            request = urllib.request.Request(self.address + path, body or None, method=method)
-            request.add_header("Authorization", "Bearer " + token)
-            request.add_header("Content-Type", "application/octet-stream")
+            headers = {"Authorization": "Bearer " + token, "Content-Type": "application/octet-stream"}
             if repeated:
-                request.add_header("Coppice-Repeated", "true")
+                headers["Coppice-Repeated"] = "true"
             is_first = not self.was_reached and pause == FIRST_PAUSE
             try:
-                with self.opener.open(request, timeout=FIRST_ANSWER if is_first else ANSWER + wait) as answer:
+                with self._connection(FIRST_ANSWER if is_first else ANSWER + wait) as connection:
+                    connection.request(method, path, body or None, headers)
+                    answer = connection.getresponse()
+                    content = answer.read()
+                if answer.status == 200:
                     self.was_reached = True
-                    return bytes(answer.read())
-            except urllib.error.HTTPError as e:
-                if e.code != 429 and e.code < 500:
-                    raise self._refusal(e) from None
-                why = str(self._refusal(e)) if e.code == 429 else f"status {e.code}"
+                    return content
+                refusal = self._refusal(answer, content)
+                if answer.status != 429 and answer.status < 500:
+                    raise refusal
+                why = str(refusal) if answer.status == 429 else f"status {answer.status}"
             except (OSError, http.client.HTTPException) as e:
                 self._fail_if_lasting(e)
-                why = str(getattr(e, "reason", e))
+                why = str(e)
             if time.monotonic() + pause > give_up:
                 raise RelayError(0, self._silence(why))
             if is_first or pause == LONGEST_PAUSE / 2:
@@ -137,6 +137,38 @@ class Relay:
             time.sleep(pause)
             pause = min(2 * pause, LONGEST_PAUSE)
             repeated = True
+
+    @contextlib.contextmanager
+    def _connection(self, timeout: float) -> Iterator[http.client.HTTPConnection]:
+        """Lends a connection to one thread. A new one costs two round trips, and the relay charges for it."""
+        try:
+            used, connection = self.idle.pop()
+        except IndexError:
+            used, connection = time.monotonic(), self._new_connection()
+        if time.monotonic() - used > REUSE:
+            connection.close()  # the next request opens it again
+        connection.timeout = timeout
+        if connection.sock:
+            connection.sock.settimeout(timeout)
+        try:
+            yield connection
+        except BaseException:
+            connection.close()
+            raise
+        finally:
+            self.idle.append((time.monotonic(), connection))
+
+    def _new_connection(self) -> http.client.HTTPConnection:
+        scheme, _, relay = self.address.partition("://")
+        if scheme == "http":
+            return http.client.HTTPConnection(relay)
+        if not self.proxy or urllib.request.proxy_bypass(relay):
+            return http.client.HTTPSConnection(relay, context=self.tls)
+        credentials, _, proxy = self.proxy.split("://", 1)[-1].rpartition("@")
+        login = "Basic " + base64.b64encode(urllib.parse.unquote(credentials).encode()).decode()
+        connection = http.client.HTTPSConnection(proxy.rstrip("/"), context=self.tls)
+        connection.set_tunnel(relay, headers={"Proxy-Authorization": login} if credentials else {})
+        return connection
 
     def _silence(self, why: str) -> str:
         silent = f"The relay at {self.address} does not answer ({why})"
@@ -147,16 +179,15 @@ class Relay:
             return f'{silent} through the proxy {without_password}; if that is the wrong one, give proxy="...".'
         return f'{silent}; if your network needs a proxy, give proxy="http://proxy:3128".'
 
-    def _refusal(self, answer: urllib.error.HTTPError) -> RelayError:
-        sentence = answer.read().decode(errors="replace").strip()
-        if answer.headers.get("Coppice-Login"):
-            return LoginError(answer.code, sentence)
+    def _refusal(self, answer: http.client.HTTPResponse, content: bytes) -> RelayError:
+        sentence = content.decode(errors="replace").strip()
+        if answer.getheader("Coppice-Login"):
+            return LoginError(answer.status, sentence)
         if not sentence or sentence.startswith("<"):
-            sentence = f"{self.address} answers with status {answer.code}; is it a relay?"
-        return RelayError(answer.code, sentence)
+            sentence = f"{self.address} answers with status {answer.status}; is it a relay?"
+        return RelayError(answer.status, sentence)
 
-    def _fail_if_lasting(self, failure: Exception) -> None:
-        reason = getattr(failure, "reason", failure)
+    def _fail_if_lasting(self, reason: Exception) -> None:
         if isinstance(reason, ssl.SSLCertVerificationError):
             raise RelayError(
                 0, f"{self.address} shows a certificate that neither the invitation nor this machine trusts. Ask for a"

@@ -63,6 +63,23 @@ def test_refused_login_is_tried_with_a_new_challenge() -> None:
         server.shutdown()
 
 
+def test_connection_is_used_until_it_is_closed_or_old(monkeypatch: pytest.MonkeyPatch) -> None:
+    class Handler(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_GET(self) -> None:  # noqa: N802
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n%5d" % self.client_address[1])
+            self.close_connection = self.path == "/last"  # without a word
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        relay = Relay(f"http://127.0.0.1:{server.server_port}", "clinic-a", Ed25519PrivateKey.generate(), None, None)
+        ports = [relay.ask_as_stranger("GET", path) for path in ("/", "/last", "/", "/")]
+        monkeypatch.setattr("coppice.relay.REUSE", -1)
+        assert ports[0] == ports[1] != ports[2] == ports[3] != relay.ask_as_stranger("GET", "/last")
+        server.shutdown()
+
+
 @pytest.mark.parametrize("has_proxy", [False, True])
 def test_first_failure_is_said_at_once(
         has_proxy: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:

@@ -73,6 +73,7 @@ class PythonPartnersTest {
   private LocalRing ring;
   private Coalition coalition;
   private RelayServer relay;
+  private TestProxy proxy;
 
   @BeforeAll
   static void needPackage() {
@@ -90,11 +91,13 @@ class PythonPartnersTest {
     }
     Door door = Door.open(coalition, coalition.address().getPort());
     relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    proxy = new TestProxy(coalition.address().getPort(), "clinic:pass w\u00f6rd");
   }
 
   @AfterEach
-  void close() {
+  void close() throws IOException {
     scripts.forEach(Process::destroyForcibly);
+    proxy.close();
     relay.close();
   }
 
@@ -113,8 +116,9 @@ class PythonPartnersTest {
     ring.await("round 0 is evaluated", () -> output("operator").contains("Round 1 of 5: "));
     kill(victim);
     kill(evaluator);
+    evaluate(); // from the newest checkpoint, so the run must not end before
+    ring.await("the evaluator is back", () -> output("operator").split("Testing the").length == 3);
     clinic(3, Map.of());
-    evaluate();
 
     RunLog log = finish(run);
     assertThat(log.closed()).hasSize(5).allMatch(closed -> closed.getVoided() == 0);
@@ -330,7 +334,8 @@ class PythonPartnersTest {
 
   @Test
   void pythonAndJavaComputeTheSameUpdates() throws Exception {
-    digits("north", 1);
+    String way = "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
+    start("north", DIGITS, Map.of("https_proxy", way, "no_proxy", ""), invitation("north"), "1");
     RunDefinition run =
         define(
             "same",
@@ -349,6 +354,7 @@ class PythonPartnersTest {
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     ring.startAgent(run, "java-1");
     RunLog log = finish(run);
+    assertThat(proxy.tunnels()).as("connections, each for many requests").isBetween(1, 15);
     assertThat(log.closed().getLast().getMaskVersion()).as("mask of the last round").isPositive();
     for (int round = 0; round < 5; round++) {
       assertThat(update(log, "north-agent", round, ShardKind.DELTA))

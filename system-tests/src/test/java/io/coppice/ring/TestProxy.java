@@ -75,7 +75,7 @@ final class TestProxy implements AutoCloseable {
         say(
             answer,
             "407 Proxy Authentication Required\r\nProxy-Authenticate: Basic realm=\"way out\"");
-      } else if (!head.startsWith("CONNECT") || !head.contains(":" + target + " HTTP/1.1")) {
+      } else if (!head.startsWith("CONNECT") || !head.contains(":" + target + " HTTP/1.")) {
         say(answer, "403 Forbidden");
       } else {
         say(answer, "200 Connection established");
