@@ -21,9 +21,11 @@ import java.nio.charset.Charset;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Formatter;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -46,6 +48,9 @@ public final class Questions {
 
   /** A "no" counts until the next start. */
   private final Set<Set<Partner>> asked = new HashSet<>();
+
+  /** They take long to compute, on purpose. */
+  private final Map<Partner, String> keyWords = new HashMap<>();
 
   private boolean hasAskedLimit;
 
@@ -282,14 +287,14 @@ public final class Questions {
     return former;
   }
 
-  private static String words(Set<Partner> partners, Predicate<Partner> isReadHere) {
+  private String words(Set<Partner> partners, Predicate<Partner> isReadHere) {
     Formatter lines = new Formatter();
     int width = partners.stream().mapToInt(partner -> partner.getName().length()).max().orElse(1);
     for (Partner one : new TreeSet<>(partners)) {
       lines.format(
           "  %-" + width + "s  %s%s%n",
           one.getName(),
-          KeyWords.of(one.getName(), one.getPublicKey()),
+          keyWords.computeIfAbsent(one, _ -> KeyWords.of(one.getName(), one.getPublicKey())),
           isReadHere.test(one) ? "   <- you read these" : "");
     }
     return lines.toString();
