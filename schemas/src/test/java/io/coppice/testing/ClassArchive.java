@@ -64,6 +64,7 @@ public final class ClassArchive {
         JavaProcess.java(
                 List.of(
                     "-Xshare:dump",
+                    "-Xmixed", // otherwise it only interprets
                     "-XX:SharedClassListFile=" + list,
                     "-XX:SharedArchiveFile=" + part,
                     "-cp",
