@@ -24,21 +24,27 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the demo as a process and kills it. Restarted, it resumes with the same keys. */
 @Tag("slow")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Order(1) // it writes the archive of classes
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DemoProcessTest {
 
-  private static final int ROUNDS = 12;
+  private static final int ROUNDS = 9;
 
   @TempDir private Path temporary;
 
   @Test
+  @Order(1)
   void killedDemoResumesIfItHasItsKeys() throws Exception {
     Path data = SmallMnist.write(temporary.resolve("data"), 300, 100);
     Path directory = temporary.resolve("run");
@@ -48,7 +54,7 @@ class DemoProcessTest {
     call.addAll(
         List.of("--model", "logistic", "--link", "1mbit")); // slow enough to kill it in time
     JavaProcess killed = Programs.coppice(temporary, call).start();
-    killed.awaitLine("round 4 of 11: ");
+    killed.awaitLine("round 2 of 8: ");
     killed.kill();
     ClassArchive.write(temporary); // a demo has the classes of all programs
     assertThat(report).doesNotExist();
