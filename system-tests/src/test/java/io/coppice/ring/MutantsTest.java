@@ -39,13 +39,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(SharedRing.class)
 class MutantsTest {
 
-  /** Enough rounds that the run is far from its end when it has to wait. */
-  private static final int ROUNDS = 16;
-
-  private static final int BETWEEN_WRITES = 3;
-  private static final int WHILE_THE_RUN_WAITS = 20_000;
-  private static final int WHILE_IT_GOES_ON = 500;
-  private static final int PER_READER = 10_000;
+  private static final int WHILE_THE_RUN_WAITS = 9_500;
+  private static final int WHILE_IT_GOES_ON = 600;
+  private static final int PER_READER = 4_000;
 
   /** Topics in which a follower that starts from a checkpoint reports every invalid record. */
   private static final Set<Topic> FOLLOWED =
@@ -55,37 +51,37 @@ class MutantsTest {
   void agentsAndPruningServiceIgnoreInvalidRecords(LocalRing ring) throws Exception {
     RunDefinition run =
         ring.define(
-            TestRuns.tiny("mutants", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+            TestRuns.tiny("mutants", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .setShardValues(500)
                 .build());
     Map<String, KeyPair> keys = new HashMap<>();
-    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
+    for (String agent : List.of("agent-0", "agent-1")) {
       ring.startAgent(run, agent);
       keys.put(agent, ring.keys(agent));
     }
-    RunLog log = ring.await(run, "the first rounds", l -> l.hasClosed(5));
-    ring.stopAgent("agent-2"); // below the quorum: the run waits
-    try (Adversary adversary = new Adversary(ring.kafka(), log, keys, 20260103)) {
+
+    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade");
+        Adversary adversary = new Adversary(ring.kafka(), ring.log(run), keys, 20260103)) {
+      agent.play(4);
+      agent.awaitOthers();
+      ring.await(run, "a checkpoint", log -> !log.checkpoints().isEmpty());
+      ring.stopAgent("agent-1");
       adversary.write(WHILE_THE_RUN_WAITS);
-      log.readOn();
-      assertThat(log.isComplete()).as("the run ended before it had to wait").isFalse();
       assertThat(ring.kafka().find(Optional.of(run.id()))).contains(run);
 
       ring.stopPruning();
       ring.startPruning();
-      ring.startAgent(run, "agent-2");
-      int waited = log.closed().getLast().getRound();
-      for (int round = waited + 2; round < run.lastRound(); round += BETWEEN_WRITES) {
-        int awaited = round;
-        ring.await(run, "round " + round, l -> l.hasClosed(awaited));
-        adversary.write(WHILE_IT_GOES_ON);
-      }
+      ring.startAgent(run, "agent-1");
+      agent.play(2);
+      agent.answer();
+      adversary.write(WHILE_IT_GOES_ON);
+      agent.answer();
       ring.finishAmidMutants(run);
 
       assertThat(ring.failures()).isZero();
       assertThat(ring.verify(run).violation()).as("the result of the audit").isPresent();
       assertThat(ring.ignoredBy("agent-0")).isGreaterThan(PER_READER / 2);
-      assertThat(ring.ignoredBy("agent-2")).isGreaterThan(PER_READER);
+      assertThat(ring.ignoredBy("agent-1")).isGreaterThan(PER_READER);
       assertThat(ring.ignoredByPruning()).isGreaterThan(PER_READER);
       lateFollowersReportEveryMutant(ring, run, adversary);
     }

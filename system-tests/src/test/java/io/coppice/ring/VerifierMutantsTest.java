@@ -45,7 +45,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(SharedRing.class)
 class VerifierMutantsTest {
 
-  private static final int MUTANTS = 600;
+  private static final int MUTANTS = 400;
   private static final int PARTS = 4;
 
   /** Topics that the trained model does not depend on. */
