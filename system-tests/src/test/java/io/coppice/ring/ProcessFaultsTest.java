@@ -187,40 +187,31 @@ class ProcessFaultsTest {
   }
 
   @Test
-  void agentIsDisconnectedBeyondTheDeadline() throws Exception {
+  void agentIsDisconnectedAndPausedBeyondTheDeadline() throws Exception {
     Line.Condition line = ring.brokers().line(ProcessRing.VICTIM);
-    theRunGoesOnWithoutTheVictim("agent-cut-off", line::cut, line::mend);
-  }
-
-  @Test
-  void agentIsPausedBeyondTheDeadline() throws Exception {
-    theRunGoesOnWithoutTheVictim(
-        "agent-frozen", () -> ring.victim().freeze(), () -> ring.victim().thaw());
-  }
-
-  /** After the fault, rounds close without the victim. After the cure, it takes part again. */
-  private void theRunGoesOnWithoutTheVictim(String id, Runnable fault, Runnable cure)
-      throws Exception {
-    RunDefinition run = define(id, 7, TWO_OF_THREE);
+    RunDefinition run = define("agent-away", 9, TWO_OF_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
-      agent.play(1);
-      agent.awaitOthers();
-      fault.run();
-      agent.play(2);
-      RunLog log = ring.log(run);
-      assertThat(log.closed().getLast().getReason()).isEqualTo(CloseReason.DEADLINE);
-      int last = log.roundsOf(VICTIM).getLast();
-      assertThat(last).isLessThan(log.lastClosed());
-      cure.run();
-      ring.await(
-          run,
-          "the victim has submitted again",
-          l ->
-              l.submissions().stream()
-                  .anyMatch(s -> s.getAgentId().equals(VICTIM) && s.getRound() > last));
+      theRunGoesOnWithoutTheVictim(run, agent, line::cut, line::mend);
+      theRunGoesOnWithoutTheVictim(run, agent, ring.victim()::freeze, ring.victim()::thaw);
       agent.finish();
-      assertThat(log.roundsOf(VICTIM)).anyMatch(round -> round > last);
     }
+  }
+
+  /** After the fault, a round closes without the victim. After the cure, it takes part again. */
+  private void theRunGoesOnWithoutTheVictim(
+      RunDefinition run, HandmadeAgent agent, Runnable fault, Runnable cure) {
+    agent.awaitOthers();
+    fault.run();
+    agent.play(2);
+    RunLog log = ring.log(run);
+    int missed = log.lastClosed();
+    assertThat(log.closed().getLast().getReason()).isEqualTo(CloseReason.DEADLINE);
+    assertThat(log.roundsOf(VICTIM)).isNotEmpty().doesNotContain(missed);
+
+    cure.run();
+    ring.await(run, "the victim has submitted again", l -> l.hasSubmitted(VICTIM, missed + 1));
+    agent.play(1);
+    assertThat(log.roundsOf(VICTIM)).contains(missed + 1);
   }
 
   @Test
