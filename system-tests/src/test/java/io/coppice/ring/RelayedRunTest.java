@@ -1,8 +1,5 @@
 package io.coppice.ring;
 
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners;
 import io.coppice.relay.RelayServer;
@@ -11,7 +8,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
-import io.coppice.run.relay.RelayException;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.TrainingRun;
@@ -36,12 +32,16 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs whose partners have no way to the brokers but a relay, behind a proxy with a password. */
+/**
+ * Partners who have no way to the brokers but a relay, behind a proxy with a password. {@link
+ * TwelveMonthsTest} has their mishaps.
+ */
 @Tag("slow")
 @ExtendWith(SharedRing.class)
+@EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
 class RelayedRunTest {
 
-  private static final String PASSWORD = "clinic:pass%20w%C3%B6rd";
+  private static final String PASSWORD = "clinic:secret";
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
   private static final Participation EVERYBODY =
       new Participation(3, 3, Definitions.NO_DEADLINE, null);
@@ -59,8 +59,9 @@ class RelayedRunTest {
   void open(LocalRing shared) throws Exception {
     ring = shared;
     coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + freePort());
-    relay = startRelay();
-    proxy = new TestProxy(coalition.address().getPort(), "clinic:pass w\u00f6rd");
+    Door door = Door.open(coalition, coalition.address().getPort());
+    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    proxy = new TestProxy(coalition.address().getPort(), PASSWORD);
   }
 
   private static int freePort() throws IOException {
@@ -69,21 +70,15 @@ class RelayedRunTest {
     }
   }
 
-  private RelayServer startRelay() {
-    Door door = Door.open(coalition, coalition.address().getPort());
-    return new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
-  }
-
   @AfterEach
   void close() throws Exception {
     ring.tidyUp();
-    ring.setWays(_ -> ring.kafka());
     relay.close();
     proxy.close();
   }
 
-  /** A partner's way to the log, with a password for the proxy. */
-  private Log join(String partner, String password) throws IOException {
+  /** A partner's way to the log. */
+  private Log join(String partner) throws IOException {
     Invitation invitation = coalition.invite(partner);
     Path keyFile = directory.resolve(partner + ".pem");
     KeyPair key = KeyFile.create(keyFile);
@@ -93,7 +88,7 @@ class RelayedRunTest {
             partner,
             keyFile,
             invitation.certificate(),
-            Optional.of("http://" + password + "@localhost:" + proxy.port()));
+            Optional.of("http://" + PASSWORD + "@localhost:" + proxy.port()));
     invitation.redeem(member, Partners.agentOf(partner, key));
     return Log.of(member.cluster());
   }
@@ -102,7 +97,7 @@ class RelayedRunTest {
   private void useRelay() throws IOException {
     Map<String, Log> ways = new HashMap<>();
     for (int p = 0; p < AGENTS.length; p++) {
-      Log way = join(partners.names().get(p), PASSWORD);
+      Log way = join(partners.names().get(p));
       ways.put(partners.names().get(p), way);
       ways.put(AGENTS[p], way);
     }
@@ -119,34 +114,8 @@ class RelayedRunTest {
     return run;
   }
 
-  @Test
-  void privateRunSurvivesCutsAndARestartOfTheRelay(@TempDir Path memory) throws Exception {
-    assertThatThrownBy(() -> join("stranger", "clinic:wrong"))
-        .isInstanceOf(RelayException.class)
-        .hasMessageStartingWith(
-            "The proxy localhost:%d wants another user and password".formatted(proxy.port()));
-    useRelay();
-    RunDefinition run = start(TestRuns.tiny("relayed", 4, EVERYBODY), memory);
-    for (int round = 0; round < 2; round++) {
-      int closed = round;
-      ring.await(run, "round " + closed + " is closed", log -> log.hasClosed(closed));
-      proxy.cut();
-    }
-    relay.close();
-    relay = startRelay();
-    RunLog log = ring.finish(run);
-    assertThat(log.closed()).hasSize(4).allMatch(closed -> closed.getVoided() == 0);
-    assertThat(log.aggregates()).anyMatch(aggregate -> aggregate.getValues().getFloat(0) != 0);
-    assertThat(log.rejectionsOf("agent-0")).isEmpty();
-    assertThat(proxy.tunnels()).isGreaterThan(3);
-
-    RunDefinition next = SeriesTest.started(ring, "--from last");
-    assertThat(SeriesTest.lineageFault(join("newcomer", PASSWORD), next)).isEmpty();
-  }
-
   /** A measurement for docs/performance.md. Other programs disturb it, so it proves nothing. */
   @Test
-  @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
   void howLongRoundsTake(@TempDir Path memory) throws Exception {
     double direct = secondsPerRound("direct", memory.resolve("direct"));
     ring.stopKeepers();

@@ -46,7 +46,7 @@ class SeriesTest {
   private LocalRing ring;
 
   /** Calls 'coppice run start' with options that blanks separate. */
-  static CommandRun start(Ring ring, String options) {
+  private static CommandRun start(Ring ring, String options) {
     return CommandRun.of(
         "run start %s --bootstrap %s --registry %s"
             .formatted(options, ring.cluster().bootstrapServers(), ring.cluster().registryUrl())

@@ -1,11 +1,15 @@
 package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.coppice.console.CommandRun;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.ring.Machine.Command;
+import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.RelayClient;
+import io.coppice.run.relay.RelayException;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
@@ -25,6 +29,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,6 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
  * only way out is a proxy.
  */
 @Tag("slow")
+@Order(Integer.MAX_VALUE) // it is long, and one thread takes the classes from the end
 class TwelveMonthsTest {
 
   private static final Path COPPICE = Path.of("..", "coppice");
@@ -62,7 +68,7 @@ class TwelveMonthsTest {
   void open() throws IOException {
     int port = new FreePorts().next();
     address = "localhost:" + port;
-    proxy = new TestProxy(port, "clinic:secret");
+    proxy = new TestProxy(port, "clinic:pass w\u00f6rd");
     operator = new Machine(directory.resolve("operator"), COPPICE, Map.of());
     north = hospital("north");
     east = hospital("east");
@@ -81,7 +87,7 @@ class TwelveMonthsTest {
   }
 
   private Machine hospital(String name) throws IOException {
-    String way = "http://clinic:secret@localhost:" + proxy.port();
+    String way = "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
     return new Machine(directory.resolve(name), OF_PARTNERS, Map.of("HTTPS_PROXY", way));
   }
 
@@ -173,6 +179,7 @@ class TwelveMonthsTest {
   void everyRunEndsAndVerifies() throws Exception {
     firstMonth();
     start("--from last --rounds 2");
+    proxy.cut();
     awaitEnd("tumours-2");
     assertThat(activeParameters("tumours-2")).isLessThanOrEqualTo(activeParameters("tumours-1"));
     awaitStatus("tumours-2", "after round 1: AUC");
@@ -188,6 +195,18 @@ class TwelveMonthsTest {
         .as("asked twice")
         .hasSize(3);
     assertThat(proxy.tunnels()).isGreaterThan(3);
+  }
+
+  @Test
+  void wrongPasswordForTheProxyIsNamed() {
+    Optional<String> way = Optional.of("http://clinic:wrong@localhost:" + proxy.port());
+    RelayClient client =
+        new RelayClient(
+            new Membership(
+                "https://" + address, "north", north.file("key"), Optional.empty(), way));
+    assertThatThrownBy(() -> client.askAsStranger("GET", "/v1/challenge", new byte[0]))
+        .isInstanceOf(RelayException.class)
+        .hasMessageStartingWith("The proxy localhost:%d wants another user", proxy.port());
   }
 
   private void firstMonth() throws Exception {
@@ -230,7 +249,8 @@ class TwelveMonthsTest {
   private void dataChange() throws IOException {
     write(north.file("patients.csv"), head, rows.subList(80, 179));
     joins.get(north).await("uses 50 of your 99 samples");
-    month(3);
+    start("--from last --rounds 1"); // later months inherit that
+    awaitEnd("tumours-3");
     assertThat(joins.get(north).output()).contains("Run tumours-3 uses 50 of your 99 samples");
 
     write(north.file("patients.csv"), head, rows.subList(80, 180));
@@ -245,7 +265,7 @@ class TwelveMonthsTest {
     joins.get(north).kill();
     start("--from last");
     start(
-        "--run dense-1 --model logistic --pruning none --rounds 2 --data "
+        "--run dense-1 --model logistic --pruning none --rounds 1 --data "
             + operator.file("test.csv"));
     command("run stop tumours-5");
     operator.run("invite", "south"); // an open invitation must not halt a restart
@@ -276,7 +296,7 @@ class TwelveMonthsTest {
       joins.get(hospital).answer("yes");
     }
     awaitStatus(run, "north does not take part: its owner has not answered");
-    assertThat(command("run status", run)).contains("0 of 2 are closed");
+    assertThat(command("run status", run)).contains("0 of 1 are closed");
     Command terminal = north.start("join");
     terminal.await(question);
     terminal.answer("yes");
