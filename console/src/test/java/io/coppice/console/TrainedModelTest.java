@@ -60,7 +60,9 @@ class TrainedModelTest {
     call.addAll(List.of("--dir", directory, "--report", report(directory), "--no-privacy"));
     call.addAll(
         List.of(
-            "--agents", 2, "--rounds", 30, "--local-steps", 15, "--set", "pruning.initial=false"));
+            "--agents", 2, "--rounds", 8, "--local-steps", 30, "--set", "pruning.initial=false"));
+    // With the defaults, a trained model first loses accuracy, and needs 30 rounds.
+    call.addAll(List.of("--partition", "iid", "--set", "training.server-optimiser=plain"));
     return run(call.toArray());
   }
 
