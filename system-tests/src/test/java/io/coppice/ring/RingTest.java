@@ -41,13 +41,13 @@ class RingTest {
 
   @Test
   void runIsRepeatedBitForBitAlthoughServicesAreReplaced() throws Exception {
-    Participation everybody = new Participation(4, 4, Definitions.NO_DEADLINE, null);
+    Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
     RunDefinition run =
         ring.define(
             TestRuns.prunefl("whole", 8, everybody)
                 .setInitialPruning(TestRuns.initialPruning())
                 .build());
-    for (String agent : List.of("agent-0", "agent-1", "agent-2", "agent-3")) {
+    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
       ring.startAgent(run, agent);
     }
     RunLog log = ring.finish(run);
@@ -70,7 +70,7 @@ class RingTest {
     // one at the end, 8. Before 5 and 7 it is too soon.
     assertThat(log.checkpoints().stream().map(CheckpointShard::getRound).distinct())
         .containsExactlyInAnyOrder(-1, 0, 3, 6, 8);
-    assertThat(log.roundsOf("agent-3")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
+    assertThat(log.roundsOf("agent-2")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
 
     RunDefinition again =
         ring.define(
