@@ -125,7 +125,7 @@ def measure(partners, seconds, pause=0.05):
                     status, _ = partner.ask(kept, "GET", f"/v1/records?from={partner.runs}@0&wait=0")
                 elif kind == "write":
                     status, _ = partner.write(kept, "honest")
-                else:  # as Python partners do for each request
+                else:  # as older Python partners do for each request
                     with contextlib.closing(partner.connect()) as fresh:
                         status, _ = partner.ask(fresh, "GET", "/v1/log")
             except (OSError, http.client.HTTPException):

@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import http.client
+import os
 import re
 import ssl
 import struct
@@ -70,7 +71,7 @@ class Relay:
         self.tls = ssl.create_default_context()
         if certificate:
             self.tls.load_verify_locations(cadata=base64.b64decode(certificate))
-        self.idle: list[tuple[float, http.client.HTTPConnection]] = []  # each with the time of its last answer
+        self.idle: list[tuple[int, float, http.client.HTTPConnection]] = []  # each with its last process and time
 
     def ask(
             self, method: str, path: str, body: bytes = b"", wait: float = 0, patience: float = PATIENCE,
@@ -111,7 +112,8 @@ class Relay:
         while True:
             if self.is_closed:
                 raise RelayError(0, f"The connection to {self.address} is closed.")
-            headers = {"Authorization": "Bearer " + token, "Content-Type": "application/octet-stream"}
+            headers = {
+                "Authorization": "Bearer " + token, "Content-Type": "application/octet-stream", "User-Agent": "Coppice"}
             if repeated:
                 headers["Coppice-Repeated"] = "true"
             is_first = not self.was_reached and pause == FIRST_PAUSE
@@ -142,10 +144,10 @@ class Relay:
     def _connection(self, timeout: float) -> Iterator[http.client.HTTPConnection]:
         """Lends a connection to one thread. A new one costs two round trips, and the relay charges for it."""
         try:
-            used, connection = self.idle.pop()
+            process, used, connection = self.idle.pop()
         except IndexError:
-            used, connection = time.monotonic(), self._new_connection()
-        if time.monotonic() - used > REUSE:
+            process, used, connection = 0, 0, self._new_connection()
+        if process != os.getpid() or time.monotonic() - used > REUSE:  # a fork must not share its parent's
             connection.close()  # the next request opens it again
         connection.timeout = timeout
         if connection.sock:
@@ -156,7 +158,7 @@ class Relay:
             connection.close()
             raise
         finally:
-            self.idle.append((time.monotonic(), connection))
+            self.idle.append((os.getpid(), time.monotonic(), connection))
 
     def _new_connection(self) -> http.client.HTTPConnection:
         scheme, _, relay = self.address.partition("://")
@@ -166,7 +168,7 @@ class Relay:
             return http.client.HTTPSConnection(relay, context=self.tls)
         credentials, _, proxy = self.proxy.split("://", 1)[-1].rpartition("@")
         login = "Basic " + base64.b64encode(urllib.parse.unquote(credentials).encode()).decode()
-        connection = http.client.HTTPSConnection(proxy.rstrip("/"), context=self.tls)
+        connection = http.client.HTTPSConnection(proxy.split("/")[0], context=self.tls)
         connection.set_tunnel(relay, headers={"Proxy-Authorization": login} if credentials else {})
         return connection
 

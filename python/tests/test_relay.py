@@ -26,7 +26,7 @@ def test_proxy_that_refuses_is_not_asked_again(status: int, sentence: str) -> No
 
     with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as proxy:
         threading.Thread(target=proxy.serve_forever, args=[0.01], daemon=True).start()
-        address = f"http://user:wrong@127.0.0.1:{proxy.server_port}"
+        address = f"http://user:wrong@127.0.0.1:{proxy.server_port}/any-path"
         relay = Relay("https://fl.example.org:8443", "clinic-a", Ed25519PrivateKey.generate(), None, address)
         with pytest.raises(coppice.Refused, match=sentence):
             relay.ask("GET", "/v1/log")
@@ -63,7 +63,7 @@ def test_refused_login_is_tried_with_a_new_challenge() -> None:
         server.shutdown()
 
 
-def test_connection_is_used_until_it_is_closed_or_old(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_connection_is_used_until_it_is_closed_or_old_or_forked(monkeypatch: pytest.MonkeyPatch) -> None:
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 
@@ -75,8 +75,10 @@ def test_connection_is_used_until_it_is_closed_or_old(monkeypatch: pytest.Monkey
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         relay = Relay(f"http://127.0.0.1:{server.server_port}", "clinic-a", Ed25519PrivateKey.generate(), None, None)
         ports = [relay.ask_as_stranger("GET", path) for path in ("/", "/last", "/", "/")]
+        monkeypatch.setattr("coppice.relay.os.getpid", lambda: -1)
+        forked = relay.ask_as_stranger("GET", "/")
         monkeypatch.setattr("coppice.relay.REUSE", -1)
-        assert ports[0] == ports[1] != ports[2] == ports[3] != relay.ask_as_stranger("GET", "/last")
+        assert ports[0] == ports[1] != ports[2] == ports[3] != forked != relay.ask_as_stranger("GET", "/last")
         server.shutdown()
 
 
