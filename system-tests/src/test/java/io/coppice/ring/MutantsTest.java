@@ -69,6 +69,7 @@ class MutantsTest {
       adversary.write(WHILE_THE_RUN_WAITS);
       assertThat(ring.kafka().find(Optional.of(run.id()))).contains(run);
 
+      assertThat(ring.failures()).isZero();
       ring.stopPruning();
       ring.startPruning();
       ring.startAgent(run, "agent-1");

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Private runs, in which agents blind and keepers unblind. The rest of the ring is that of open
- * runs. {@link SeriesTest} has a whole run with PruneFL.
+ * runs. {@link TwelveMonthsTest} has a whole run with PruneFL.
  */
 @ExtendWith(SharedRing.class)
 @Order(1) // it is long

@@ -191,6 +191,7 @@ class ProcessFaultsTest {
     Line.Condition line = ring.brokers().line(ProcessRing.VICTIM);
     RunDefinition run = define("agent-away", 9, TWO_OF_THREE);
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+      agent.play(1); // the first round may take longer than its deadline
       theRunGoesOnWithoutTheVictim(run, agent, line::cut, line::mend);
       theRunGoesOnWithoutTheVictim(run, agent, ring.victim()::freeze, ring.victim()::thaw);
       agent.finish();
