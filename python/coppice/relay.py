@@ -27,6 +27,7 @@ REUSE = 10  # seconds for which an idle connection is used again: a firewall may
 PATIENCE = 120  # seconds that a relay may be away; restarting it takes a few
 FOREVER = float("inf")
 MOST_LOGINS = 5
+USUAL_PROXY_PORT = 3128
 FIRST_PAUSE, LONGEST_PAUSE = 0.125, 8  # seconds between attempts
 PART_BYTES = 900 << 10  # some servers refuse bodies of more than 1 MiB
 MISSING_PARTS = 409
@@ -64,7 +65,9 @@ class Relay:
         self.key = key
         self.token: str | None = None
         self.lock = threading.Lock()
-        self.proxy = proxy or urllib.request.getproxies().get("https")
+        if not proxy and not urllib.request.proxy_bypass(address.partition("://")[2]):
+            proxy = urllib.request.getproxies().get("https")
+        self.proxy, self.proxy_headers = read_proxy(proxy) if proxy else ("", {})
         self.was_reached = False
         self.patience: float = PATIENCE  # at least
         self.is_closed = False  # ends the threads that still use it
@@ -164,12 +167,9 @@ class Relay:
         scheme, _, relay = self.address.partition("://")
         if scheme == "http":
             return http.client.HTTPConnection(relay)
-        if not self.proxy or urllib.request.proxy_bypass(relay):
-            return http.client.HTTPSConnection(relay, context=self.tls)
-        credentials, _, proxy = self.proxy.split("://", 1)[-1].rpartition("@")
-        login = "Basic " + base64.b64encode(urllib.parse.unquote(credentials).encode()).decode()
-        connection = http.client.HTTPSConnection(proxy.split("/")[0], context=self.tls)
-        connection.set_tunnel(relay, headers={"Proxy-Authorization": login} if credentials else {})
+        connection = http.client.HTTPSConnection(self.proxy or relay, context=self.tls)
+        if self.proxy:
+            connection.set_tunnel(relay, headers=self.proxy_headers)
         return connection
 
     def _silence(self, why: str) -> str:
@@ -177,8 +177,7 @@ class Relay:
         if self.was_reached:
             return silent + "."
         if self.proxy:
-            without_password = self.proxy.rpartition("@")[2]
-            return f'{silent} through the proxy {without_password}; if that is the wrong one, give proxy="...".'
+            return f'{silent} through the proxy {self.proxy}; if that is the wrong one, give proxy="...".'
         return f'{silent}; if your network needs a proxy, give proxy="http://proxy:3128".'
 
     def _refusal(self, answer: http.client.HTTPResponse, content: bytes) -> RelayError:
@@ -200,6 +199,16 @@ class Relay:
                 ' proxy="http://user:password@proxy:3128".') from None
         if "Tunnel connection failed: 403" in str(reason):
             raise RelayError(0, f"The proxy does not allow connections to {self.address}: ask who runs it.") from None
+
+
+def read_proxy(address: str) -> tuple[str, dict[str, str]]:
+    """A proxy's host:port, and the header with its password."""
+    parts = re.fullmatch(r"(?:https?://)?(?:((?!\w+://).*)@)?([\w.-]+|\[[\w:.]+])(?::(\d{1,5}))?(?:/[^@]*)?", address)
+    if not parts or int(parts[3] or 0) > 65535:  # the sentence must not show the password
+        raise Refused(
+            "proxy or HTTPS_PROXY is not the address of a proxy; write it like http://user:password@proxy:3128.")
+    login = base64.b64encode(urllib.parse.unquote(parts[1] or "").encode()).decode()
+    return f"{parts[2]}:{parts[3] or USUAL_PROXY_PORT}", {"Proxy-Authorization": "Basic " + login} if login else {}
 
 
 class LoginError(RelayError):

@@ -80,7 +80,7 @@ def test_voucher_is_renewed_daily_through_the_same_proxy(partner: Partner, monke
     monkeypatch.setattr("coppice.partner.today", lambda: datetime.date(2030, 1, 1))
     partner.connect("http://proxy:3128")
     relay = partner.connect(None).relay
-    assert relay.proxy == "http://proxy:3128" != partner.connect("").relay.proxy
+    assert relay.proxy == "proxy:3128" != partner.connect("").relay.proxy
     monkeypatch.setattr("coppice.partner.today", lambda: datetime.date(2030, 1, 2))
     partner.vouch(relay)
     assert [body.split()[4] for body in sent] == [b"2031-01-01", b"2031-01-02"]

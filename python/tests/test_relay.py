@@ -1,5 +1,6 @@
 """What stands between a partner and the relay. PythonPartnersTest talks to a real one."""
 
+import contextlib
 import http.server
 import socket
 import sys
@@ -31,6 +32,15 @@ def test_proxy_that_refuses_is_not_asked_again(status: int, sentence: str) -> No
         with pytest.raises(coppice.Refused, match=sentence):
             relay.ask("GET", "/v1/log")
         proxy.shutdown()
+
+
+@pytest.mark.parametrize(("address", "meant"), [
+    ("proxy", "proxy:3128"), ("http://me:a/b#c@[::1]:80/", "[::1]:80"),
+    ("socks5://me:secret@proxy:1080", None), ("http://proxy:port", None), ("proxy:99999", None), ("http://", None)])
+def test_given_proxy_is_used_or_refused(address: str, meant: str | None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("no_proxy", "*")
+    with contextlib.nullcontext() if meant else pytest.raises(coppice.Refused, match="not the address of a proxy"):
+        assert Relay("https://fl.example.org", "clinic-a", Ed25519PrivateKey.generate(), None, address).proxy == meant
 
 
 def test_refused_login_is_tried_with_a_new_challenge() -> None:
@@ -68,17 +78,20 @@ def test_connection_is_used_until_it_is_closed_or_old_or_forked(monkeypatch: pyt
         protocol_version = "HTTP/1.1"
 
         def do_GET(self) -> None:  # noqa: N802
+            if self.path == "/garbled" and not self.headers["Coppice-Repeated"]:
+                self.wfile.write(b"nonsense\r\n")
+                return
             self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n%5d" % self.client_address[1])
             self.close_connection = self.path == "/last"  # without a word
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         relay = Relay(f"http://127.0.0.1:{server.server_port}", "clinic-a", Ed25519PrivateKey.generate(), None, None)
-        ports = [relay.ask_as_stranger("GET", path) for path in ("/", "/last", "/", "/")]
+        ports = [relay.ask_as_stranger("GET", path) for path in ("/", "/last", "/", "/garbled")]
         monkeypatch.setattr("coppice.relay.os.getpid", lambda: -1)
         forked = relay.ask_as_stranger("GET", "/")
         monkeypatch.setattr("coppice.relay.REUSE", -1)
-        assert ports[0] == ports[1] != ports[2] == ports[3] != forked != relay.ask_as_stranger("GET", "/last")
+        assert ports[0] == ports[1] != ports[2] != ports[3] != forked != relay.ask_as_stranger("GET", "/last")
         server.shutdown()
 
 
