@@ -13,7 +13,6 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.view.RunView;
@@ -46,15 +45,15 @@ class SeriesTest {
   private LocalRing ring;
 
   /** Calls 'coppice run start' with options that blanks separate. */
-  private static CommandRun start(Ring ring, String options) {
+  private CommandRun start(String options) {
     return CommandRun.of(
         "run start %s --bootstrap %s --registry %s"
             .formatted(options, ring.cluster().bootstrapServers(), ring.cluster().registryUrl())
             .split(" +"));
   }
 
-  static RunDefinition started(Ring ring, String options) {
-    CommandRun start = start(ring, options);
+  private RunDefinition started(String options) {
+    CommandRun start = start(options);
     assertThat(start.exitCode()).as(start.err()).isZero();
     return ring.kafka().runs().getLast();
   }
@@ -100,16 +99,15 @@ class SeriesTest {
     unitsOnlyGoAndEndAtTheirCost(first, cut);
     train(
         started(
-            ring,
             "--run few --no-privacy --model logistic --agents 1 --rounds 2 --pruning none --set data.classes=[0,1,2] --set data.left-out=0.9"));
 
-    RunDefinition second = started(ring, "--from last:cut-1");
+    RunDefinition second = started("--from last:cut-1");
     assertThat(second.id()).isEqualTo("cut-2");
     assertThat(second.definition().getTraining()).isEqualTo(first.definition().getTraining());
-    CommandRun early = start(ring, "--from last:cut-1");
+    CommandRun early = start("--from last:cut-1");
     assertThat(early.exitCode()).isOne();
     assertThat(early.err()).startsWith("Run cut-2 is not finished");
-    assertThat(start(ring, "--from last --run cut-2 --if-absent").out())
+    assertThat(start("--from last --run cut-2 --if-absent").out())
         .contains("already exists with this definition");
     otherSeriesLearnsNewClasses();
     assertThat(needed()).containsExactly("cut-1", "few-2");
@@ -135,12 +133,12 @@ class SeriesTest {
   }
 
   private void otherSeriesLearnsNewClasses() throws InterruptedException {
-    assertThat(start(ring, "--from last --data ../data/mnist").out())
+    assertThat(start("--from last --data ../data/mnist").out())
         .contains(
             "Continues from run few,", "start without --from", "New classes: 3, 4, 5, 6, 7, 8, 9.");
     RunDefinition wider = ring.kafka().runs().getLast();
     assertThat(train(wider).masks().getLast().getActiveParameters()).isEqualTo(7850);
-    assertThat(lineageFault(ring.kafka(), wider).orElseThrow()).contains("that run is open");
+    assertThat(lineageFault(wider).orElseThrow()).contains("that run is open");
     auditSaysHowFarItChecked(wider);
   }
 
@@ -157,7 +155,7 @@ class SeriesTest {
   }
 
   private void partnersRefuseWhatDoesNotFollow(RunDefinition run) throws InterruptedException {
-    assertThat(lineageFault(ring.kafka(), run)).isEmpty();
+    assertThat(lineageFault(run)).isEmpty();
     ByteBuffer other = ByteBuffer.allocate(32);
     assertRefused(run, r -> r.getModel().getTensors().getLast().setSha256(other), "weights differ");
     assertRefused(run, r -> r.getModel().setOnnx(other), "weights differ");
@@ -179,8 +177,7 @@ class SeriesTest {
       throws InterruptedException {
     TrainingRun forged = TrainingRun.newBuilder(run.definition()).build();
     change.accept(forged);
-    assertThat(lineageFault(ring.kafka(), RunDefinition.of(forged, run.since())).orElseThrow())
-        .contains(why);
+    assertThat(lineageFault(RunDefinition.of(forged, run.since())).orElseThrow()).contains(why);
   }
 
   /** A log of two runs. */
@@ -209,8 +206,8 @@ class SeriesTest {
     public void close() {}
   }
 
-  static Optional<String> lineageFault(Log log, RunDefinition run) throws InterruptedException {
+  private Optional<String> lineageFault(RunDefinition run) throws InterruptedException {
     String earlier = run.definition().getModel().getFrom().getRun();
-    return Lineage.fault(log, run, log.find(Optional.of(earlier)).orElseThrow());
+    return Lineage.fault(ring.kafka(), run, ring.kafka().find(Optional.of(earlier)).orElseThrow());
   }
 }
