@@ -2,7 +2,6 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.coppice.console.CommandRun;
 import io.coppice.learning.export.OnnxFile;
@@ -12,27 +11,21 @@ import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.testing.Await;
-import io.coppice.testing.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The stories of docs/coalitions.md and docs/years.md, with everybody's mishaps. The hospitals'
@@ -40,20 +33,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 @Order(Integer.MAX_VALUE) // it is long, and one thread takes the classes from the end
-class TwelveMonthsTest {
+class TwelveMonthsTest extends CoalitionStory {
 
-  private static final Path COPPICE = Path.of("..", "coppice");
-
-  /** The hospitals can use the archive for partners instead. */
-  private static final Path OF_PARTNERS =
-      Optional.ofNullable(System.getenv("COPPICE_PARTNER_COMMAND")).map(Path::of).orElse(COPPICE);
-
-  private static final Path PATIENTS = Path.of("..", "data", "breast-cancer", "breast-cancer.csv");
-
-  @TempDir private Path directory;
-  private String address;
   private TestProxy proxy;
-  private Machine operator;
   private Machine north;
   private Machine east;
   private Machine west;
@@ -61,15 +43,9 @@ class TwelveMonthsTest {
   private String head;
   private List<String> rows;
 
-  /** The running {@code coppice join} of each hospital. */
-  private final Map<Machine, Command> joins = new LinkedHashMap<>();
-
   @BeforeEach
   void open() throws IOException {
-    int port = new FreePorts().next();
-    address = "localhost:" + port;
     proxy = new TestProxy(port, "clinic:pass w\u00f6rd");
-    operator = new Machine(directory.resolve("operator"), COPPICE, Map.of());
     north = hospital("north");
     east = hospital("east");
     west = hospital("west");
@@ -88,85 +64,12 @@ class TwelveMonthsTest {
 
   private Machine hospital(String name) throws IOException {
     String way = "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
-    return new Machine(directory.resolve(name), OF_PARTNERS, Map.of("HTTPS_PROXY", way));
-  }
-
-  private static void write(Path file, String head, List<String> rows) throws IOException {
-    Files.writeString(file, rows.stream().collect(Collectors.joining("\n", head + "\n", "\n")));
+    return hospital(name, Map.of("HTTPS_PROXY", way));
   }
 
   @AfterEach
   void close() throws IOException {
-    for (Machine machine : List.of(north, east, west, south, operator)) {
-      machine.close();
-    }
     proxy.close();
-  }
-
-  /** The words are the same, the hospital agrees, and it does not trust the operator's weights. */
-  private void join(Machine hospital) throws IOException {
-    String invitation = hospital.file("").getFileName() + ".invitation";
-    Files.copy(operator.file(invitation), hospital.file(invitation));
-    joins.put(hospital, hospital.start("join", invitation, "--data", "patients.csv"));
-    joins.get(hospital).answer("yes", "yes", "");
-  }
-
-  /** Boots a machine whose service starts again. Nobody is there to answer. */
-  private void reboot(Machine hospital) throws IOException {
-    joins.get(hospital).kill();
-    joins.put(hospital, hospital.start("join"));
-    joins.get(hospital).detach();
-  }
-
-  /** A command of the operator. In this process, it takes a fraction of the time. */
-  private CommandRun attempt(String words, Object... more) {
-    return CommandRun.of(
-        Stream.of(
-                Stream.of(words.split(" ")),
-                Stream.of(more),
-                Stream.of("--command-config", operator.file("coalition/cluster.properties")))
-            .flatMap(part -> part)
-            .map(Object::toString)
-            .toArray(String[]::new));
-  }
-
-  private String command(String words, Object... more) {
-    CommandRun result = attempt(words, more);
-    assertThat(result.exitCode()).as(result.toString()).isZero();
-    return result.out();
-  }
-
-  private String start(String options) {
-    return command("run start " + options, "--coalition", operator.file("coalition"));
-  }
-
-  private void awaitStatus(String run, String text) {
-    Await.until(
-        "the status of " + run + " says '" + text + "'",
-        () -> {
-          Await.pause(Duration.ofSeconds(1)); // each status opens several connections
-          return command("run status", run).contains(text);
-        },
-        () -> situation(run));
-  }
-
-  private String situation(String run) {
-    return command("run status", run) + joins.values().stream().map(Command::output).toList();
-  }
-
-  private void watch(String run) {
-    assertThat(
-            assertTimeoutPreemptively(
-                Await.LIMIT, () -> command("run watch", run), () -> situation(run)))
-        .contains("Run " + run + " is finished");
-  }
-
-  private void awaitEnd(String run) {
-    watch(run);
-    Await.until(
-        run + " verifies",
-        () -> attempt("audit verify", run).exitCode() == 0,
-        () -> attempt("audit verify", run).toString()); // its last mask may come later
   }
 
   /** What the cron job does. */
