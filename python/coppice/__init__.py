@@ -69,7 +69,8 @@ def join(
     """
     trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config)
     invited = Invitation.read(invitation)
-    if fault := trainer.rehearse() or (None if open_runs else too_few(trainer.private_samples())):
+    takes_few = open_runs or max_epsilon is not None  # runs with noise must not tell 49 samples from 50
+    if fault := trainer.rehearse() or (None if takes_few else too_few(trainer.private_samples())):
         raise Refused(f"You cannot take part: {fault}.")
     partner = Partner(invited, directory)
     try:

@@ -2,7 +2,7 @@
 
 import copy
 import secrets
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Sized
 from pathlib import Path
 from typing import Any
 
@@ -11,11 +11,14 @@ import numpy.typing as npt
 import torch
 from torch.utils.data import DataLoader, Dataset, IterableDataset, default_collate
 
+from coppice.anonymity import Anonymity
 from coppice.answers import answers, judged, middle
 from coppice.compact import without_cut_units
-from coppice.lots import ChangedError, Lots
+from coppice.lots import ChangedError, Lots, content
+from coppice.randomness import Randomness
 from coppice.records import Arrays, Flags, Floats, Record
 from coppice.refused import Refused
+from coppice.rules import too_few
 from coppice.trainer import SUFFIXES, Tested, Trained, Work
 
 Loss = Callable[[Any, Any], torch.Tensor]
@@ -155,6 +158,7 @@ class TorchTrainer:
         if test is not None:
             check_samples(test)
         self.lots: Lots | None = None
+        self.anonymity: Anonymity | None = None
         self.knows_classes = False
         self.try_out()
         self.local = self.local_buffers()
@@ -189,7 +193,15 @@ class TorchTrainer:
         self.lots = Lots(self.data, path, secret)
 
     def private_samples(self) -> int:
-        return len(self.lots.usable()) if self.lots else self.samples
+        return len(self.anonymous(self.lots.usable())) if self.lots else self.samples
+
+    def anonymous(self, usable: Sequence[int]) -> Sequence[int]:
+        """Those that a private run without noise may use. Only the script understands the batches of a step."""
+        if self.step:
+            return usable
+        if not self.anonymity or self.anonymity.usable != usable:
+            self.anonymity = Anonymity(self.data, usable)
+        return self.anonymity.kept
 
     @torch.enable_grad()  # whatever the script has set, as for the steps
     def try_out(self) -> None:
@@ -236,7 +248,9 @@ class TorchTrainer:
         inputs, targets = batch
         outputs = model(inputs)
         if class_weights is not None:
-            weights = class_weights[targets.flatten().long()]
+            # A class that the run does not list counts once. A failure would tell the operator that it occurs.
+            listed = targets.flatten().long().clamp(-1, len(class_weights))
+            weights = torch.cat([class_weights, class_weights.new_ones(1)])[listed]
             outputs.register_hook(lambda gradient: gradient * weights.view(-1, *[1] * (gradient.dim() - 1)))
         return self.loss(outputs, targets)
 
@@ -268,7 +282,9 @@ class TorchTrainer:
         """The samples of a round's steps: one permutation of all samples after another."""
         count = work.steps * work.batch
         if work.seed is None:
-            usable = self.lots.use() if self.lots else range(self.samples)
+            usable = self.anonymous(self.lots.use()) if self.lots else range(self.samples)
+            if self.lots and (fault := too_few(len(usable))):
+                raise Refused(f"Your data have changed: {fault}.", "SAMPLES")
             drawn = [secrets.choice(usable) for _ in range(count)]
         else:
             first = work.round * count
@@ -282,12 +298,18 @@ class TorchTrainer:
         """Sums the steps of all samples, each cut to length 1. With lots, one new sample could let 49 others in."""
         numbers, losses = np.zeros(len(self.network), np.int64), []
         active = self.network.split(torch.from_numpy(work.mask))
-        for sample in range(self.samples):
+        randomness = Randomness(self.data, self.network.model, self.loss, self.step)
+        reason = "they have no finite gradient"
+        # In a secret order, in case the script has further state that one record passes to the next.
+        for sample in secrets.SystemRandom().sample(range(self.samples), self.samples):
             self.load(work.parameters)  # a network may change itself while it computes
             try:
+                randomness.seed(work.round, b"")  # reading a sample may augment it
+                randomness.seed(work.round, content(self.data[sample]))
                 gradients, loss = self.run_steps(
                     self.network, [self.batch([sample], self.data)], 0, active, work.class_weights)
-            except IndexError:  # a class that the run does not know
+            except Exception as e:  # a failure would show that this record is here
+                reason = f"sample {sample} fails with {e!r}"
                 continue
             gradient = np.where(work.mask, joined(gradients), 0).astype(np.float64)
             length = float(np.linalg.norm(gradient))
@@ -295,7 +317,7 @@ class TorchTrainer:
                 numbers -= (gradient * (MARGIN * reach / max(1, length))).astype(np.int64)  # towards 0
                 losses.append(float(loss))
         if left_out := self.samples - len(losses):
-            print(f"{left_out} of {self.samples} samples are left out: they have no finite gradient.", flush=True)
+            print(f"{left_out} of {self.samples} samples are left out: {reason}.", flush=True)
         return Trained(numbers.astype(np.float32), np.zeros(0, np.float32), float(np.mean(losses)) if losses else None)
 
     def train(self, work: Work) -> Trained:
@@ -308,6 +330,7 @@ class TorchTrainer:
                 return self.train_on(self.lots, work)
             except ChangedError:
                 remedy()
+                self.anonymity = None
         return self.train_on(self.lots, work)
 
     def train_on(self, data: Dataset[Any], work: Work) -> Trained:
@@ -318,6 +341,8 @@ class TorchTrainer:
         network.load(work.parameters[places])
         before = network.vector()
         batches = (self.batch(samples, data) for samples in self.draw(work))
+        if work.seed is None and self.anonymity:
+            batches = (self.anonymity.clamp(batch) for batch in batches)
         active = network.split(torch.from_numpy(work.mask[places]))
         summed, loss = self.run_steps(network, batches, work.learning_rate, active, work.class_weights)
         delta, gradients = np.zeros((2, len(self.network)), np.float32)

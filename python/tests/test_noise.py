@@ -1,13 +1,15 @@
 """Differential privacy: the noise, what a record can add, and the budget."""
 
 import math
+import random
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 import torch
 from test_training import cross_entropy, network, samples, work
-from torch.utils.data import TensorDataset
+from torch.utils.data import Subset, TensorDataset
 
 import coppice
 from coppice.noise import Budget, cost_of_round, epsilon_of
@@ -71,6 +73,51 @@ def test_every_record_adds_a_limited_part_of_its_own() -> None:
     assert (whole.train(asked).delta == sum(parts)).all()
     assert not whole.record_fault()
     assert "batch normalisation" in str(TorchTrainer(network(), samples(), cross_entropy, "cpu", None).record_fault())
+
+
+SHARED = np.random.RandomState()
+
+
+class Augmented(TensorDataset):
+    """Draws from every kind of generator that a script may seed."""
+
+    def __init__(self, *tensors: torch.Tensor) -> None:
+        super().__init__(*tensors)
+        self.numpy, self.torch = np.random.default_rng(0), torch.Generator().manual_seed(0)
+
+    def __getitem__(self, index: int) -> Any:
+        inputs, target = super().__getitem__(index)
+        shift = random.random() + np.random.rand() + self.numpy.random() + SHARED.rand()
+        return inputs + shift + torch.randn(4) + torch.randn(4, generator=self.torch), target
+
+
+def test_a_record_does_not_shift_the_random_numbers_of_others() -> None:
+    tensors = samples(60).tensors
+
+    def update(chosen: range, number: int = 0) -> Any:
+        for seed in (torch.manual_seed, np.random.seed, random.seed, SHARED.seed):
+            seed(0)
+        model = torch.nn.Sequential(torch.nn.Linear(4, 16), torch.nn.Dropout(0.5), torch.nn.Linear(16, 3))
+        trainer = TorchTrainer(model, Subset(Augmented(*tensors), chosen), cross_entropy, "cpu", None)
+        return trainer.train(work(trainer.network, reach=1000.0, round=number)).delta
+
+    assert 0 < np.linalg.norm(update(range(60)) - update(range(1, 60))) <= 1000
+    assert np.linalg.norm(update(range(60)) - update(range(60), 1)) > 1000  # each round draws again
+
+
+def test_a_record_that_fails_adds_nothing(capsys: pytest.CaptureFixture[str]) -> None:
+    class Broken(TensorDataset):
+        def __getitem__(self, index: int) -> Any:
+            if index == 5:
+                raise OSError("truncated")
+            return super().__getitem__(index)
+
+    trainer = TorchTrainer(torch.nn.Linear(4, 3), Broken(*samples(6).tensors), cross_entropy, "cpu", None)
+    asked = work(trainer.network, reach=1000.0)
+    with_it = trainer.train(asked).delta
+    assert "1 of 6 samples are left out: sample 5 fails with OSError" in capsys.readouterr().out
+    trainer.data = Subset(trainer.data, range(5))
+    assert with_it.any() and (trainer.train(asked).delta == with_it).all()
 
 
 def test_refuses_what_noise_does_not_cover() -> None:

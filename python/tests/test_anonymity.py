@@ -1,0 +1,35 @@
+"""Without noise, no weight belongs to a few samples, and no definition makes a script fail on one."""
+
+from pathlib import Path
+
+import pytest
+import torch
+from test_training import cross_entropy, work
+from torch.utils.data import TensorDataset
+
+from coppice.training import TorchTrainer
+
+
+def private(inputs: torch.Tensor, targets: torch.Tensor, directory: Path) -> TorchTrainer:
+    trainer = TorchTrainer(torch.nn.Linear(2, 3), TensorDataset(inputs, targets), cross_entropy, "cpu", None)
+    trainer.use_lots(directory / "samples", b"secret")
+    return trainer
+
+
+@pytest.mark.parametrize("people", [4, 5])
+def test_an_input_needs_five_samples(people: int, tmp_path: Path) -> None:
+    inputs = torch.stack([85.0 * (torch.arange(300) < people), torch.randn(300)], 1)
+    trainer = private(inputs, torch.arange(300) % 2, tmp_path)
+    delta = trainer.train(work(trainer.network, seed=None, steps=1, batch=2000)).delta
+    assert delta[0:6:2].any() == (people == 5)
+
+
+@pytest.mark.parametrize(("people", "used"), [(4, 56), (5, 60)])
+def test_so_does_a_class(people: int, used: int, tmp_path: Path) -> None:
+    trainer = private(torch.randn(60, 2), (torch.arange(60) < people).long(), tmp_path)
+    assert len(set(trainer.draw(work(trainer.network, seed=None, steps=1, batch=2000))[0])) == used
+
+
+def test_a_short_list_of_shares_does_not_find_a_class(tmp_path: Path) -> None:
+    trainer = private(torch.randn(60, 2), torch.arange(60) % 3, tmp_path)
+    assert trainer.train(work(trainer.network, seed=None, batch=100, class_weights=[1.0, 1.0])).delta.any()
