@@ -132,6 +132,15 @@ final class Column {
         && text.chars().allMatch(c -> c >= '0' && c <= '9');
   }
 
+  /** Takes the cells of these rows, in this order. Each row must occur once. */
+  void reorder(int[] rows) {
+    float[] before = numbers.clone();
+    for (int i = 0; i < rows.length; i++) {
+      numbers[i] = before[rows[i]];
+    }
+    words = hasWords() ? Arrays.stream(rows).map(this::word).toArray() : words;
+  }
+
   /** The number in a cell; NaN if there is none. */
   float number(int row) {
     return numbers[row];
@@ -140,6 +149,20 @@ final class Column {
   /** The numbers in some rows, without gaps. */
   double[] numbers(int[] rows) {
     return Arrays.stream(rows).mapToDouble(this::number).filter(x -> !Double.isNaN(x)).toArray();
+  }
+
+  /** Whether a cell has a word that means neither a number nor a gap. */
+  boolean isText(int row) {
+    return Float.isNaN(numbers[row])
+        && hasWords()
+        && word(row) != EMPTY
+        && !Gaps.isNoNumber(text(row));
+  }
+
+  /** Whether most of these rows have a value. Otherwise a single cell may have decided the role. */
+  boolean isMostlyFilled(int[] rows) {
+    return !hasWords()
+        || 2 * Arrays.stream(rows).filter(row -> word(row) != EMPTY).count() > rows.length;
   }
 
   /** Number of cells without a value. */

@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import io.coppice.learning.random.SplitMix64;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -50,7 +51,18 @@ final class People {
     this.rows = rows;
     this.content = content;
     this.names = names;
-    this.person = names.stream().filter(this::namesPeople).findFirst();
+    this.person = among(names);
+  }
+
+  /** The best of some columns with names, if any names people. */
+  static Optional<Column> among(List<Column> names) {
+    // The only person with an email address must not make all others nameless.
+    Comparator<Column> sparseLast =
+        Comparator.comparing(
+            column ->
+                column.role() != Role.TOGETHER
+                    && column.gaps() > LEAST_GROUPS * column.different());
+    return names.stream().filter(People::namesPeople).sorted(sparseLast).findFirst();
   }
 
   /** For samples of {@code size} values without a table. */
@@ -79,10 +91,22 @@ final class People {
     return SplitMix64.seed(hash);
   }
 
-  /** Three patients are three people, but three sites are not. Copies often get new ids. */
-  private boolean namesPeople(Column column) {
-    int most = column.counts().values().stream().reduce(0, Math::max);
-    return column.role() != Role.THINGS || (most > 1 && most <= column.size() / LEAST_GROUPS);
+  /**
+   * Three patients are three people, but three sites are not. Copies often get new ids. The largest
+   * group does not count, or one person with many rows would turn all rows into people.
+   */
+  private static boolean namesPeople(Column column) {
+    if (column.role() != Role.THINGS) {
+      return true;
+    }
+    List<Integer> sizes =
+        column.counts().values().stream().sorted(Comparator.reverseOrder()).toList();
+    if (sizes.size() < LEAST_GROUPS || sizes.getFirst() == 1) {
+      return false;
+    }
+    int second = sizes.get(1);
+    return sizes.size() >= Role.MANY
+        || second <= (column.size() - sizes.getFirst() + second) / LEAST_GROUPS;
   }
 
   /** How many people have each word of a column. If no column names people, it counts rows. */

@@ -21,6 +21,9 @@ enum Role {
   /** With fewer rows, columns may count them by chance. */
   static final int LEAST_COUNTED = 20;
 
+  /** So many names are people, however many rows each has. */
+  static final int MANY = 50;
+
   /** Up to this many codes, such as A1 to A10, are a category. */
   private static final int FEW = 10;
 
@@ -94,6 +97,11 @@ enum Role {
     return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED, UNIQUE));
   }
 
+  /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */
+  static boolean surelyNamesPeople(Column column) {
+    return title(column.name()).matches(PERSON + "|id") && column.different() >= MANY;
+  }
+
   /** "PatientID" and "patient_id" both become "patient id". */
   private static String title(String column) {
     String words = column.replaceAll("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+", " ");
@@ -105,7 +113,9 @@ enum Role {
     boolean isNumber = column.isNumber();
     // Trials number their patients by site: 12.07 is the seventh of site 12.
     boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
-    if (column.filled() == 0 || (isNumber && !column.areWhole() && !arePeople)) {
+    // One odd name must not turn all others into measurements.
+    boolean areWhole = column.areWhole() || (mayName(column.name()) && has(column, "\\d+"));
+    if (column.filled() == 0 || (isNumber && !areWhole && !arePeople)) {
       return VALUES;
     }
     if (title.matches(SPLIT) || has(column, PART)) {
@@ -132,9 +142,17 @@ enum Role {
     if (least >= time && column.range().getMax() < 2 * time) {
       return DATES;
     }
-    boolean isUnique = column.different() == column.filled() && title.matches(UNIQUE);
-    boolean isName = least >= LONG || isUnique || (title.matches(NUMBERED) && isSpread(column));
+    boolean isUnique = title.matches(UNIQUE) && isUniqueButForOne(column);
+    boolean isNumbered =
+        title.matches(NUMBERED) && (column.different() >= MANY || isSpread(column));
+    boolean isName = least >= LONG || isUnique || isNumbered;
     return column.countsRows() ? ROWS : isName ? THINGS : VALUES;
+  }
+
+  /** One person may have many rows. */
+  private static boolean isUniqueButForOne(Column column) {
+    return column.different() >= LEAST_COUNTED
+        && column.counts().values().stream().filter(rows -> rows > 1).count() <= 1;
   }
 
   private static Role ofWords(Column column, String title) {

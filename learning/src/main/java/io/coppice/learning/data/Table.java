@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -243,9 +244,16 @@ final class Table {
     Stream<String> files =
         IntStream.range(0, parts.size() > 1 ? parts.size() : 0).boxed().flatMap(this::fileNames);
     return Stream.concat(all.values().stream(), Stream.of(People.inPaths(files)))
-        .filter(column -> column.size() == rows && column.hasWords() && column.role().isName())
+        .filter(column -> column.size() == rows && column.hasWords())
+        .filter(
+            column ->
+                column.role().isName()
+                    || (options.keep().contains(column.name()) && Role.surelyNamesPeople(column)))
         .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
-        .sorted(Comparator.comparing(Column::role).thenComparing(Column::different))
+        .sorted(
+            Comparator.comparing(
+                    (Column column) -> column.role().isName() ? column.role() : Role.PEOPLE)
+                .thenComparing(column -> column.different() + column.gaps()))
         .toList();
   }
 
@@ -327,11 +335,12 @@ final class Table {
       }
     }
     IntStream.Builder starts = IntStream.builder();
-    for (int p = 0; p < parts.size(); p++) {
-      int end = end(p);
-      for (int row = parts.get(p).start(); row + options.window() <= end; row += options.stride()) {
-        starts.add(row);
+    int start = 0;
+    for (int length : series()) {
+      for (int row = 0; row + options.window() <= length; row += options.stride()) {
+        starts.add(start + row);
       }
+      start += length;
     }
     int[] samples = starts.build().toArray();
     if (samples.length == 0 || columns.isEmpty()) {
@@ -341,6 +350,50 @@ final class Table {
           file(), rows, columns.size(), options.window());
     }
     return TableSamples.of(this, samples);
+  }
+
+  /**
+   * The lengths of the time series, in the order of the rows: one for each file and person. It
+   * brings the rows of each person together. Otherwise one person's rows would shift the windows of
+   * all others.
+   */
+  private List<Integer> series() {
+    List<Integer> files =
+        IntStream.range(0, parts.size()).mapToObj(p -> end(p) - parts.get(p).start()).toList();
+    Optional<Column> person =
+        options.window() == 1 || columns.isEmpty()
+            ? Optional.empty()
+            : People.among(names(ClassColumn.of(this, Optional.empty())));
+    if (person.isEmpty()) {
+      return files;
+    }
+    List<List<Integer>> series = new ArrayList<>();
+    for (int p = 0; p < parts.size(); p++) {
+      series.addAll(
+          IntStream.range(parts.get(p).start(), end(p))
+              .boxed()
+              .collect(
+                  Collectors.groupingBy(
+                      person.get()::word, LinkedHashMap::new, Collectors.toList()))
+              .values());
+    }
+    long tooShort = series.stream().filter(own -> own.size() < options.window()).count();
+    if (2 * tooShort > series.size()) {
+      return files; // the column names events, not series
+    }
+    notes.addIf(
+        series.size() > parts.size(), "Each window has rows of one %s.", person.get().name());
+    notes.addIf(
+        tooShort > 0,
+        "Left out: %,d of %,d series, because they are shorter than a window.",
+        tooShort,
+        series.size());
+    int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
+    all.values().stream()
+        .filter(column -> column.size() == rows)
+        .forEach(column -> column.reorder(order));
+    lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
+    return series.stream().map(List::size).toList();
   }
 
   private void checkNamed(String option, List<String> names) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -181,6 +182,52 @@ class PeopleTest {
     assertThat(open(directory).proposal().notes().toString()).contains("'together: cow'");
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "id, %d, 60, 1",
+    "id, %d, 60, 3",
+    "device, d%d, 12, 5",
+    "caseid, 7%d3, 60, 1",
+    "case no, %d, 60, 2",
+    "wer, P%d, 60, 2"
+  })
+  void onePersonWithManyRowsIsOneMorePerson(String title, String name, int people, int each)
+      throws IOException {
+    int rows = people * each;
+    for (int more : new int[] {0, 2, 1000}) {
+      Dataset data =
+          open(
+              write(
+                  "a.csv",
+                  title + ",x,label",
+                  rows + more,
+                  i -> name.formatted(i < rows ? i * 7 % people : 99) + "," + i + ".5," + i % 2));
+      assertThat(data.records().length)
+          .isEqualTo(people + Integer.signum(more))
+          .isEqualTo(data.people());
+    }
+  }
+
+  @Test
+  void onePersonDoesNotShiftTheWindowsOfOthers() throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), "window: 4");
+    List<List<Long>> windows = new ArrayList<>();
+    for (int more : new int[] {0, 3}) {
+      Dataset data =
+          open(
+              write(
+                  "a.csv",
+                  "patient,x,label",
+                  200 + more,
+                  i -> (i < more ? "Q" : "P" + (i - more) % 20) + "," + (i - more) + ".5,a"));
+      assertThat(data.fitByRecord(data.spec(), new io.coppice.learning.nn.Shape(1, 1, 4)).records())
+          .hasDimensions(20, 2);
+      windows.add(
+          IntStream.range(0, data.size()).mapToObj(i -> data.content(i, List.of("x"))).toList());
+    }
+    assertThat(windows.getLast()).isEqualTo(windows.getFirst());
+  }
+
   @Test
   void aFileMayNameItsPerson() throws IOException {
     for (int person : IntStream.range(0, 20).toArray()) {
@@ -203,7 +250,10 @@ class PeopleTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"y, Neighbouring windows stay together", "machine, Neighbouring windows do not stay"})
+  @CsvSource({
+    "y, Neighbouring windows stay together",
+    "machine, Each window has rows of one machine"
+  })
   void overlappingWindowsStayTogetherOrItIsSaid(String title, String told) throws IOException {
     Files.writeString(directory.resolve("data.yaml"), "window: 4\nstride: 1");
     write("a.csv", title + ",x,label", 300, i -> i % 20 + "," + i + ".5," + i % 2);
