@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.RunDefinition;
@@ -35,11 +36,16 @@ public record AgentData(
    *
    * @throws DataFormatException if they do not fit the run
    */
-  AgentData fit(RunDefinition run) {
-    Dataset fitted = run.fit(train, run.hasNoise());
-    return new AgentData(
-        run.isPrivate() ? privately.apply(fitted) : fitted,
-        holdOut.map(run::fit),
-        initialPruning.map(run::fit));
+  public AgentData fit(RunDefinition run) {
+    return new AgentData(toTrain(run), holdOut.map(run::fit), initialPruning.map(run::fit));
+  }
+
+  private Dataset toTrain(RunDefinition run) {
+    Dataset fitted = run.fitToTrain(train);
+    if (!run.isPrivate()) {
+      return Anonymity.withoutWildValues(fitted);
+    }
+    Dataset chosen = privately.apply(fitted);
+    return run.hasNoise() ? chosen : Anonymity.protect(chosen);
   }
 }

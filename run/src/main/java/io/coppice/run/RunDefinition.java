@@ -34,6 +34,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 
 /**
@@ -225,16 +226,22 @@ public record RunDefinition(
    * @throws DataFormatException if the data does not fit; the message says what the run expects
    */
   public Dataset fit(Dataset data) {
-    return fit(data, false);
+    return fit(data::fit);
   }
 
   /**
-   * @param byRecord whether no single record may change what becomes of the others
+   * The same for an agent's training data, which a private run must not be able to question.
+   *
+   * @throws DataFormatException if the data does not fit
    */
-  public Dataset fit(Dataset data, boolean byRecord) {
+  public Dataset fitToTrain(Dataset data) {
+    return fit(hasNoise() ? data::fitByRecord : isPrivate() ? data::fitPrivately : data::fit);
+  }
+
+  private Dataset fit(BiFunction<DataSpec, Shape, Dataset> fitting) {
     List<Integer> input = definition.getArchitecture().getInputShape();
     Shape taken = new Shape(input.get(0), input.get(1), input.get(2));
-    Dataset fitted = byRecord ? data.fitByRecord(dataSpec(), taken) : data.fit(dataSpec(), taken);
+    Dataset fitted = fitting.apply(dataSpec(), taken);
     Shape found = new Shape(fitted.channels(), fitted.height(), fitted.width());
     if (!found.isLike(taken)) {
       throw new DataFormatException(

@@ -1,6 +1,7 @@
 package io.coppice.console.join;
 
 import io.coppice.agent.SharedDevice;
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.BatchSequence;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
@@ -156,6 +157,7 @@ final class Worth {
         Continuation.from(run).isPresent() ? run.initialParameters() : InitialModel.of(log, run);
     Mask all = Mask.full(run.layout());
     int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / steps);
+    Dataset usable = Anonymity.withoutWildValues(train);
     BatchSequence batches = new BatchSequence(train.size(), 0, home.partner());
     LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
     for (int round = 0; round < rounds; round++) {
@@ -165,7 +167,7 @@ final class Worth {
       int[] samples = batches.indices(round, steps, batch);
       double rate = run.learningRate((int) ((long) round * run.lastRound() / rounds));
       all.scatterAdd(
-          trainer.train(train, samples, steps, model, all, rate, null).activeDelta(), model);
+          trainer.train(usable, samples, steps, model, all, rate, null).activeDelta(), model);
     }
     return score(run, model, all, test);
   }

@@ -125,6 +125,14 @@ public record Demo(
     if (defined.hasNoise()) {
       Protection.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
+    } else if (defined.isPrivate()) {
+      int unused =
+          shares.stream()
+              .mapToInt(own -> own.train().size() - own.fit(defined).train().size())
+              .sum();
+      say(
+          "Agents hide what fewer than five of their people have: rare words, extreme values, and %s.",
+          Figures.count(unused, "whole sample"));
     }
     say(
         "Kafka at %s, schema registry at %s",

@@ -204,14 +204,14 @@ public final class LocalData {
     if (definition.hasNoise()) {
       checkRecords(definition, agents);
     } else if (definition.isPrivate()) {
-      checkPeople(agents);
+      checkPeople(definition, agents);
     }
     return agents;
   }
 
   /** Each agent limits a record by itself, so a person at two agents would count twice. */
   private void checkRecords(RunDefinition run, List<AgentData> agents) {
-    UserError.reading("--data", () -> run.fit(train, true));
+    UserError.reading("--data", () -> run.fitToTrain(train));
     if (agents.stream().mapToInt(agent -> agent.train().records().length).sum()
         > train.records().length) {
       throw UserError.badInput(
@@ -222,8 +222,15 @@ public final class LocalData {
   }
 
   /** Otherwise agents would refuse, and the run would wait for them. */
-  private static void checkPeople(List<AgentData> agents) {
+  private static void checkPeople(RunDefinition run, List<AgentData> agents) {
     int fewest = agents.stream().mapToInt(agent -> agent.train().people()).min().orElseThrow();
+    if (fewest >= SumRules.LEAST_SAMPLES) { // rare classes may leave fewer
+      fewest =
+          agents.stream()
+              .mapToInt(agent -> UserError.reading("--data", () -> agent.fit(run)).train().people())
+              .min()
+              .orElseThrow();
+    }
     if (fewest < SumRules.LEAST_SAMPLES) {
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"

@@ -35,9 +35,7 @@ record ClassColumn(Optional<Column> column, String remark) {
    */
   static ClassColumn of(Table table, Optional<String> name) {
     Optional<String> wanted = table.options().label().or(() -> name).or(table::marked);
-    boolean isFound =
-        wanted.map(List::of).orElse(USUAL).stream().anyMatch(n -> table.find(n).isPresent());
-    if (!isFound
+    if (byTitle(table, name).isEmpty()
         && !table.classLines().isEmpty()
         && table.columns().stream().noneMatch(ClassColumn::isPossible)) {
       return unknown(
@@ -94,6 +92,20 @@ record ClassColumn(Optional<Column> column, String remark) {
             ? "None has 2 to " + MOST_CLASSES + " different values"
             : "These have few values: " + shown(few, ClassColumn::described),
         quoted(few.stream().filter(column -> !column.role().isName()).findFirst().orElse(last)));
+  }
+
+  /** As {@link #of}, but by titles alone: no cell can change the result. */
+  static Optional<Column> byTitle(Table table, Optional<String> name) {
+    return table
+        .options()
+        .label()
+        .or(() -> name)
+        .or(table::marked)
+        .map(List::of)
+        .orElse(USUAL)
+        .stream()
+        .flatMap(title -> table.find(title).stream())
+        .findFirst();
   }
 
   private static ClassColumn unknown(String question, Object... values) {
@@ -178,10 +190,21 @@ record ClassColumn(Optional<Column> column, String remark) {
     }
     Labels.Builder labels = new Labels.Builder();
     for (int row : rows) {
-      String name = limits.isEmpty() ? found.text(row) : range(found.number(row), limits);
-      labels.add(name, () -> table.place(row));
+      labels.add(name(table, found, row, false), () -> table.place(row));
     }
     return labels.build();
+  }
+
+  /** A row's class, or its number as text; empty if it has none. */
+  static String name(Table table, Column column, int row, boolean isNumber) {
+    float number = column.number(row);
+    if (!table.options().ranges().isEmpty()) {
+      return range(number, table.options().ranges());
+    }
+    if (isNumber || !column.hasWords()) {
+      return Float.isNaN(number) ? "" : String.valueOf(number);
+    }
+    return column.text(row);
   }
 
   /** The label as a number to predict. Rows without one have no label. */
@@ -196,8 +219,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     }
     Labels.Builder labels = new Labels.Builder();
     for (int row : rows) {
-      float number = column.number(row);
-      labels.add(Float.isNaN(number) ? "" : String.valueOf(number), () -> table.place(row));
+      labels.add(name(table, column, row, true), () -> table.place(row));
     }
     return labels.build().scaledBy(Moments.target(numbers));
   }

@@ -14,9 +14,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -269,6 +271,46 @@ public final class Dataset {
     return pixels instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
   }
 
+  Pixels pixels() {
+    return pixels;
+  }
+
+  Labels labels() {
+    return labels;
+  }
+
+  /** The {@link #position} of each sample. */
+  int[] positions() {
+    return IntStream.range(0, size()).map(this::at).toArray();
+  }
+
+  /**
+   * For each sample, whom a figure would rest on: the first sample of its record. With fewer than
+   * five records, as from three machines, each sample counts.
+   */
+  long[] sources() {
+    long[] sources = LongStream.range(0, size()).toArray();
+    int[][] records = records();
+    if (records.length >= Anonymity.LEAST_PEOPLE) {
+      for (int[] samples : records) {
+        Arrays.stream(samples).forEach(sample -> sources[sample] = samples[0]);
+      }
+    }
+    return sources;
+  }
+
+  /** A row of the table for each of the {@link #sources}; none for other data. */
+  int[] firstRows() {
+    return rows().stream()
+        .flatMapToInt(
+            rows -> Arrays.stream(sources()).distinct().mapToInt(i -> rows.lastRow(at((int) i))))
+        .toArray();
+  }
+
+  Dataset with(Pixels values, Labels answers) {
+    return with(values, channels(), answers, classes());
+  }
+
   /** The same samples with other values or labels. */
   private Dataset with(Pixels values, int channels, Labels answers, int outputs) {
     Shape changed = new Shape(channels, height(), width(), outputs);
@@ -400,17 +442,59 @@ public final class Dataset {
   }
 
   /**
-   * The same for differential privacy, where no definition may give one record more influence. Any
-   * number of unknown classes is left out, because a refusal would tell that number. People stay
-   * the same, even if the run takes their names as its label.
+   * The same for a private run, whose operator may craft the definition. The run's label does not
+   * change who the people are. Unknown classes have the usual limit or none, because a refusal at
+   * any other limit would tell their share.
    *
-   * @throws DataFormatException if a column is missing, or a row is in samples of several records
+   * @throws DataFormatException as {@link #fit(DataSpec)}, or if the run reads a column that names
+   *     people
+   */
+  public Dataset fitPrivately(DataSpec spec, io.coppice.learning.nn.Shape input) {
+    Dataset all = fitAll(spec, input);
+    if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.USUAL_LEFT_OUT) {
+      checkClasses(spec);
+    }
+    return all.labelled();
+  }
+
+  /** Rare classes do not count: a refusal would tell that somebody has one. */
+  private void checkClasses(DataSpec spec) {
+    Dataset own =
+        with(pixels, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
+            .labelled();
+    Set<String> rare = Anonymity.rareClasses(own, own::person);
+    own.subset(
+            IntStream.range(0, own.size()).filter(i -> !rare.contains(own.className(i))).toArray())
+        .known(spec, DataSpec.USUAL_LEFT_OUT);
+  }
+
+  /**
+   * The same for differential privacy, where no record may cause a failure or change another
+   * record. All samples stay, also those that are not {@linkplain #isKnown known}.
+   *
+   * @throws DataFormatException if a column is missing or names people, or a row is in samples of
+   *     several records
    */
   public Dataset fitByRecord(DataSpec spec, io.coppice.learning.nn.Shape input) {
     people.checkWindows();
-    Dataset fitted = shaped(input, spec.pictureFit()).fit(spec, 1);
-    return new Dataset(
-        fitted.shape, fitted.pixels, fitted.labels, people, fitted.view, fitted.notes);
+    return fitAll(spec, input);
+  }
+
+  private Dataset fitAll(DataSpec spec, io.coppice.learning.nn.Shape input) {
+    Dataset shaped = shaped(input, spec.pictureFit());
+    IntFunction<String> names = labels::name;
+    if (pixels instanceof TableSamples rows) {
+      Column label = rows.privateLabel(spec, firstRows());
+      names =
+          i -> ClassColumn.name(rows.table(), label, rows.lastRow(i), spec.target().isPresent());
+    } else {
+      labels.check();
+    }
+    Dataset all =
+        shaped.with(shaped.pixels, Labels.usableIn(spec, labels.ids().length, names)).prepare(spec);
+    List<String> told =
+        all.labelled().counting(all, ", because they have no label that the run knows.").notes;
+    return new Dataset(all.shape, all.pixels, all.labels, people, view, told);
   }
 
   /**
@@ -430,19 +514,16 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing, or too many samples are of unknown classes
    */
   public Dataset fit(DataSpec spec) {
-    return fit(spec, spec.leftOut());
-  }
 
-  private Dataset fit(DataSpec spec, double leftOut) {
     Dataset all = labelledBy(spec.label(), spec.target());
     return all.labelled()
         .counting(all, ", because they have no label.")
         .prepare(spec)
-        .known(spec, leftOut);
+        .known(spec, spec.leftOut());
   }
 
   /** Says how many of all samples these lack, and why. */
-  private Dataset counting(Dataset all, String reason) {
+  Dataset counting(Dataset all, String reason) {
     String note = format("Left out: %,d of %,d samples%s", all.size() - size(), all.size(), reason);
     return size() == all.size() ? this : noting(List.of(note));
   }
@@ -487,7 +568,7 @@ public final class Dataset {
         .noting(rows().map(rows -> RunDoubts.of(rows.table(), spec.columns())).orElse(List.of()));
   }
 
-  private void checkColumns(DataSpec spec) {
+  void checkColumns(DataSpec spec) {
     if (spec.columns().isEmpty() && !features().isEmpty()) {
       throw new DataFormatException(
           "The run does not name the columns of its tables, so its agents could mix them up;"
@@ -536,26 +617,44 @@ public final class Dataset {
     if (pixels instanceof Pictures pictures) {
       pictures.review(classes, told);
     }
-    int[] chosen = IntStream.range(0, size()).map(this::at).toArray();
+    Set<String> rare = target().isPresent() ? Set.of() : labelled().rareClasses();
+    told.addIf(
+        !rare.isEmpty() && size() >= Role.LEAST_COUNTED,
+        "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
+        DataSpec.listed(List.copyOf(rare)));
     DataSpec spec =
         pixels instanceof TableSamples rows
-            ? new TableReview(rows, labels, people, chosen, told)
+            ? new TableReview(rows, labelled(), people, told)
                 .propose()
                 .with(classes, labelled().shares(classes))
             : DataSpec.ofClasses(classes).scaledBy(pixels.usualScaling(this));
-    return new Proposal(target().map(spec::predicting).orElse(spec), told.list());
+    return new Proposal(
+        target().isPresent() ? spec.predicting(labelled().proposedTarget()) : spec, told.list());
+  }
+
+  private Target proposedTarget() {
+    double[] numbers =
+        IntStream.range(0, size()).mapToDouble(i -> Double.parseDouble(className(i))).toArray();
+    return Moments.target(
+        size() < Role.LEAST_COUNTED ? numbers : Moments.withoutWild(numbers, sources()));
+  }
+
+  private Set<String> rareClasses() {
+    long[] sources = sources();
+    return Anonymity.rareClasses(this, i -> sources[i]);
   }
 
   /**
-   * The share of each class in these samples, with few digits, because people copy them. A class
-   * without samples counts as if it had one.
+   * The share of each class in these samples, with few digits, because people copy them. A class of
+   * fewer than five people counts as five samples, also in the total.
    */
   public List<Double> shares(List<String> classes) {
     Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::at));
-    return classes.stream()
-        .map(Notation::composed)
-        .map(name -> Moments.rounded((double) counts.getOrDefault(name, 1L) / size(), 3))
-        .toList();
+    counts.keySet().removeAll(rareClasses());
+    List<String> names = classes.stream().map(Notation::composed).toList();
+    names.forEach(name -> counts.putIfAbsent(name, (long) Anonymity.LEAST_PEOPLE));
+    double total = counts.values().stream().mapToLong(Long::longValue).sum();
+    return names.stream().map(name -> Moments.rounded(counts.get(name) / total, 3)).toList();
   }
 
   /** Where a sample is among all that were read. Subsets and fitted data keep it. */

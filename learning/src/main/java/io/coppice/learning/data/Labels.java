@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -122,7 +124,7 @@ record Labels(
   }
 
   float weight(int sample) {
-    return weights[ids[sample]];
+    return ids[sample] == NONE ? 1 : weights[ids[sample]];
   }
 
   /** The name of a sample's class; empty if it has none, or nobody knows it. */
@@ -152,7 +154,10 @@ record Labels(
     return classes.stream().map(Name::name).sorted(BY_NUMBER_OR_NAME).toList();
   }
 
-  private void check() {
+  /**
+   * @throws DataFormatException if the classes are unknown
+   */
+  void check() {
     if (!problem.isEmpty()) {
       throw new DataFormatException(problem);
     }
@@ -197,6 +202,29 @@ record Labels(
     float[] scaled =
         floats(classes.size(), c -> scale.scaled(Double.parseDouble(classes.get(c).name())));
     return new Labels(ids, classes, scaled, ones(scaled.length), Optional.of(scale), "");
+  }
+
+  /** The same scaled numbers, within limits. */
+  Labels clamped(Bounds bounds) {
+    return new Labels(
+        ids,
+        classes,
+        floats(wanted.length, c -> bounds.clamp(wanted[c])),
+        weights,
+        target,
+        problem);
+  }
+
+  /** The labels that a run can use. All other samples get none, so no name makes this fail. */
+  static Labels usableIn(DataSpec spec, int samples, IntFunction<String> names) {
+    Set<String> known = spec.classes().stream().map(Notation::composed).collect(Collectors.toSet());
+    Predicate<String> isUsable = spec.target().isPresent() ? Labels::isNumber : known::contains;
+    Builder labels = new Builder();
+    IntStream.range(0, samples)
+        .mapToObj(names)
+        .map(name -> name.length() <= DataSpec.LONGEST_NAME && isUsable.test(name) ? name : "")
+        .forEach(name -> labels.add(name, () -> ""));
+    return labels.build();
   }
 
   /** Whether there are so many different values that classes would make no sense. */

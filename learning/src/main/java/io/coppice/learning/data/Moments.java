@@ -5,6 +5,7 @@ import java.math.MathContext;
 import java.math.RoundingMode;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Means and deviations with few digits, because people copy them between files. */
@@ -36,6 +37,25 @@ final class Moments {
     Moments moments = new Moments();
     Arrays.stream(numbers).forEach(moments::add);
     return moments;
+  }
+
+  /**
+   * The numbers that a definition's figures may rest on: all but gaps and the wild ones of a few
+   * people.
+   *
+   * @param numbers NaN for a gap
+   * @param persons of each number
+   * @return none if fewer than five people have one
+   */
+  static double[] withoutWild(double[] numbers, long[] persons) {
+    Bounds.Finder finder = new Bounds.Finder();
+    IntStream.range(0, numbers.length)
+        .filter(i -> !Double.isNaN(numbers[i]))
+        .forEach(i -> finder.add(persons[i], (float) numbers[i]));
+    return finder.find().map(Bounds::widened).stream()
+        .flatMapToDouble(
+            usual -> Arrays.stream(numbers).filter(x -> usual.clamp((float) x) == (float) x))
+        .toArray();
   }
 
   /** Welford's method needs one pass, and large means do not swallow the deviation. */

@@ -190,6 +190,11 @@ final class Pictures implements Pixels {
         size.width(), size.height(), size.height(), size.width());
   }
 
+  @Override
+  public boolean arePictures() {
+    return true;
+  }
+
   /** Pixels all have the same scale. */
   @Override
   public PixelScaling usualScaling(Dataset data) {

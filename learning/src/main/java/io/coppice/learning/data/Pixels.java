@@ -25,7 +25,22 @@ interface Pixels {
 
   /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
   default PixelScaling usualScaling(Dataset data) {
-    return Moments.of(data);
+    return Moments.of(Anonymity.withoutWildValues(data, Bounds::widened));
+  }
+
+  /** Whether the values come from bytes of brightness. */
+  default boolean arePictures() {
+    return false;
+  }
+
+  /**
+   * The same values, but each word of a category belongs to at least five people, or to nobody.
+   *
+   * @param samples those that count
+   * @param persons of each of these samples
+   */
+  default Pixels withoutRareWords(int[] samples, long[] persons, Notes notes) {
+    return this;
   }
 
   /**
@@ -51,6 +66,11 @@ interface Pixels {
     @Override
     public PixelScaling usualScaling(Dataset data) {
       return usual.orElse(PixelScaling.none(data.channels()));
+    }
+
+    @Override
+    public boolean arePictures() {
+      return true;
     }
 
     @Override
@@ -99,12 +119,34 @@ interface Pixels {
     }
   }
 
+  /** Values with limits for each position in a sample. */
+  record Clamped(Pixels pixels, List<Bounds> bounds) implements Pixels {
+
+    @Override
+    public void copy(int image, float[] target, int offset) {
+      pixels.copy(image, target, offset);
+      for (int i = 0; i < bounds.size(); i++) {
+        target[offset + i] = bounds.get(i).clamp(target[offset + i]);
+      }
+    }
+  }
+
   /** Values with a scaling for each channel, which has {@code plane} values. */
   record Scaled(Pixels pixels, PixelScaling scaling, int plane) implements Pixels {
 
     @Override
     public String name(int image) {
       return pixels.name(image);
+    }
+
+    @Override
+    public boolean arePictures() {
+      return pixels.arePictures();
+    }
+
+    @Override
+    public Pixels withoutRareWords(int[] samples, long[] persons, Notes notes) {
+      return new Scaled(pixels.withoutRareWords(samples, persons, notes), scaling, plane);
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /** Compares a partner's table with the columns of a run, to find other units and other words. */
@@ -52,7 +53,7 @@ final class RunDoubts {
 
   /** Others may read an agent's log, so this shows none of its words. */
   private static void compare(Feature.Category run, Column column, Notes doubts) {
-    int unknown = column.count(Predicate.not(run.composed()::contains));
+    int unknown = column.count(Predicate.not(Set.copyOf(run.composed())::contains));
     if (unknown > MANY_UNKNOWN * column.size()) {
       doubts.add(
           "%s: the run does not know %,d of %,d values. It knows %s.",

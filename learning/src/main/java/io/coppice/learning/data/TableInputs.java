@@ -2,18 +2,23 @@ package io.coppice.learning.data;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
  * Samples of a table as inputs of a network, prepared as the run says.
  *
  * @param columns of this table, in the order of {@code wanted}
- * @param inputs for each category, the input of each word of its column; null for numbers
+ * @param inputs for each category and each row of a window, the input of each word of its column;
+ *     null for numbers
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record TableInputs(
-    List<Feature> wanted, List<Column> columns, List<int[]> inputs, int[] starts, int length)
+    List<Feature> wanted, List<Column> columns, List<List<int[]>> inputs, int[] starts, int length)
     implements Pixels {
 
   /**
@@ -24,7 +29,7 @@ record TableInputs(
   static TableInputs of(TableSamples samples, List<Feature> features) {
     Table table = samples.table();
     List<Column> columns = new ArrayList<>();
-    List<int[]> inputs = new ArrayList<>();
+    List<List<int[]>> inputs = new ArrayList<>();
     for (Feature feature : features) {
       if (table.find(feature.name()).isEmpty()) {
         throw new DataFormatException(
@@ -37,7 +42,10 @@ record TableInputs(
             "The run learns from %s, so it cannot divide the data.", column.name());
       }
       columns.add(column);
-      inputs.add(feature instanceof Feature.Category words ? inputs(words, column, table) : null);
+      inputs.add(
+          feature instanceof Feature.Category words
+              ? Collections.nCopies(samples.length(), inputs(words, column, table))
+              : null);
     }
     return new TableInputs(features, columns, inputs, samples.starts(), samples.length());
   }
@@ -48,10 +56,78 @@ record TableInputs(
           "%s: %s has too many different words; in the run it is a category of %d.",
           table.file(), column.name(), category.values().size());
     }
+    // A search in the list would take a time that tells where in it the words are.
+    Map<String, Integer> inputs = new HashMap<>();
+    List<String> words = category.composed();
+    IntStream.range(0, words.size()).forEach(i -> inputs.putIfAbsent(words.get(i), i));
     return column.dictionary().stream()
-        .mapToInt(category.composed()::indexOf)
-        .map(known -> known < 0 ? category.values().size() : known)
+        .mapToInt(word -> inputs.getOrDefault(word, words.size()))
         .toArray();
+  }
+
+  @Override
+  public Pixels withoutRareWords(int[] samples, long[] persons, Notes notes) {
+    List<List<int[]>> merged = new ArrayList<>(inputs);
+    for (int f = 0; f < wanted.size(); f++) {
+      if (wanted.get(f) instanceof Feature.Category category) {
+        merged.set(f, new ArrayList<>());
+        long changed = 0;
+        for (int i = 0; i < length; i++) {
+          int[] found = inputsOf(samples, f, i);
+          int[] moves = moves(found, persons, category.inputs());
+          merged
+              .get(f)
+              .add(Arrays.stream(inputs.get(f).get(i)).map(input -> moves[input]).toArray());
+          changed += Arrays.stream(found).filter(input -> moves[input] != input).count();
+        }
+        notes.addIf(
+            changed > 0,
+            "%s: fewer than five people share the word in %,d of its cells. These count as 'other', or as the"
+                + " most frequent word.",
+            category.name(),
+            changed);
+      }
+    }
+    return new TableInputs(wanted, columns, merged, starts, length);
+  }
+
+  private int[] inputsOf(int[] samples, int feature, int row) {
+    return Arrays.stream(samples).map(sample -> input(sample, feature, row)).toArray();
+  }
+
+  /** Which input of a category is 1, for a row of a sample's window. */
+  private int input(int sample, int feature, int row) {
+    return inputs.get(feature).get(row)[columns.get(feature).word(starts[sample] + row)];
+  }
+
+  /**
+   * The input that replaces each input. Rare ones become "other". If that is still rare, it joins
+   * the most frequent one. Zeros would not do: the bias minus all words would show these people.
+   */
+  private static int[] moves(int[] found, long[] persons, int inputs) {
+    int other = inputs - 1;
+    int[] before = people(found, persons, inputs);
+    int[] moves =
+        IntStream.range(0, inputs)
+            .map(i -> before[i] < Anonymity.LEAST_PEOPLE ? other : i)
+            .toArray();
+    int[] after =
+        people(Arrays.stream(found).map(input -> moves[input]).toArray(), persons, inputs);
+    if (after[other] >= Anonymity.LEAST_PEOPLE) {
+      return moves;
+    }
+    int largest = IntStream.range(0, inputs).reduce(other, (a, b) -> after[b] > after[a] ? b : a);
+    return Arrays.stream(moves).map(input -> input == other ? largest : input).toArray();
+  }
+
+  /** How many people have each input. */
+  private static int[] people(int[] found, long[] persons, int inputs) {
+    int[] counts = new int[inputs];
+    IntStream.range(0, found.length)
+        .mapToObj(i -> Map.entry(found[i], persons[i]))
+        .distinct()
+        .forEach(one -> counts[one.getKey()]++);
+    return counts;
   }
 
   @Override
@@ -65,7 +141,7 @@ record TableInputs(
         if (wanted.get(f) instanceof Feature.Number number) {
           target[to + i] = number.input(column.number(starts[sample] + i));
         } else {
-          target[to + inputs.get(f)[column.word(starts[sample] + i)] * length + i] = 1;
+          target[to + input(sample, f, i) * length + i] = 1;
         }
       }
       to += count;

@@ -21,7 +21,7 @@ import java.util.Set;
 final class TableReview {
 
   /** Rarer words may name a person. */
-  private static final int LEAST_ROWS = 5;
+  private static final int LEAST_ROWS = Anonymity.LEAST_PEOPLE;
 
   private static final int MOST_VALUES = 100;
 
@@ -41,28 +41,39 @@ final class TableReview {
   /** The samples that count for means and shares. */
   private final int[] chosen;
 
+  /** Their rows, each once, and whom each belongs to. */
+  private final int[] rows;
+
+  private final long[] persons;
+
   private final List<Feature> features = new ArrayList<>();
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
+  private final List<String> wild = new ArrayList<>();
   private final Notes gaps = new Notes();
   private final Notes warnings = new Notes();
 
-  TableReview(TableSamples samples, Labels labels, People people, int[] chosen, Notes notes) {
+  TableReview(TableSamples samples, Dataset labelled, People people, Notes notes) {
     this.people = people;
     this.notes = notes;
     this.samples = samples;
-    this.labels = labels;
-    this.chosen = Arrays.stream(chosen).filter(labels::isLabelled).toArray();
+    this.labels = labelled.labels();
+    this.chosen = labelled.positions();
+    this.rows = rows(chosen);
+    long[] sources = labelled.sources();
+    long[] byRow = new long[samples.table().rows()];
+    for (int i = 0; i < chosen.length; i++) {
+      Arrays.fill(byRow, samples.starts()[chosen[i]], samples.lastRow(chosen[i]) + 1, sources[i]);
+    }
+    this.persons = Arrays.stream(rows).mapToLong(row -> byRow[row]).toArray();
   }
 
   /** The label and the columns, still without classes. */
   DataSpec propose() {
 
-    int[] counted = rows(chosen);
     for (String name : samples.features()) {
       Column column = samples.table().find(name).orElseThrow();
-      unusable(column)
-          .ifPresentOrElse(reason -> ignore(column, reason), () -> use(column, counted));
+      unusable(column).ifPresentOrElse(reason -> ignore(column, reason), () -> use(column));
     }
     if (features.isEmpty()) {
       throw new DataFormatException(
@@ -99,7 +110,8 @@ final class TableReview {
     }
 
     if (column.isNumber() && different > 1) {
-      return Optional.empty();
+      boolean varies = isTiny() || Arrays.stream(usual(column)).distinct().limit(2).count() == 2;
+      return varies ? Optional.empty() : Optional.of("too few people differ from the others");
     }
     if (different > MOST_TELLING
         && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
@@ -133,11 +145,11 @@ final class TableReview {
     reasons.add(column.name() + " (" + reason + ")");
   }
 
-  private void use(Column column, int[] counted) {
+  private void use(Column column) {
     boolean isNumber = column.isNumber() && column.different() > 1;
     long numbers = column.range().getCount();
     List<String> words = isNumber ? List.of() : frequent(column);
-    features.add(isNumber ? number(column, counted) : new Feature.Category(column.name(), words));
+    features.add(isNumber ? number(column) : new Feature.Category(column.name(), words));
     if (!isNumber && words.size() < column.different()) {
       warnings.add(
           "%s: fewer than %d rows or people have %d of its words. These count as one, 'other'.",
@@ -171,8 +183,24 @@ final class TableReview {
     }
   }
 
-  private static Feature number(Column column, int[] rows) {
-    Moments rounded = Moments.of(column.numbers(rows));
+  /** So few samples are only for a trial: their definition cannot be published. */
+  private boolean isTiny() {
+    return chosen.length < Role.LEAST_COUNTED;
+  }
+
+  private double[] usual(Column column) {
+    return isTiny()
+        ? column.numbers(rows)
+        : Moments.withoutWild(Arrays.stream(rows).mapToDouble(column::number).toArray(), persons);
+  }
+
+  private Feature number(Column column) {
+    double[] usual = usual(column);
+    int far = column.numbers(rows).length - usual.length;
+    if (far > 0) {
+      wild.add(column.name() + " (" + far + ")");
+    }
+    Moments rounded = Moments.of(usual);
     return new Feature.Number(
         column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty());
   }
@@ -204,6 +232,10 @@ final class TableReview {
     int more = gaps.list().size() - MOST_NOTES;
     notes.addIf(more > 0, "%d more columns have missing values.", more);
     warnings.list().forEach(notes::add);
+    notes.addIf(
+        !wild.isEmpty(),
+        "Means and deviations leave out the far values of a few people: %s.",
+        DataSpec.listed(wild));
   }
 
   private void reviewClasses(List<String> classes) {

@@ -1,8 +1,11 @@
 package io.coppice.learning.data;
 
 import io.coppice.learning.random.SplitMix64;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
@@ -45,6 +48,47 @@ record TableSamples(
         new People(
             rows, sample -> content(sample, values), Optional.of(table), table.names(classes));
     return new Dataset(shape, this, labels, people).noting(table.notes().list());
+  }
+
+  /**
+   * The label column of a private run. It also checks the run's features.
+   *
+   * @param rows one of each person
+   * @throws DataFormatException if the run reads a column that names people, or one twice, or
+   *     leaves the label to a guess
+   */
+  Column privateLabel(DataSpec spec, int[] rows) {
+    Column label =
+        ClassColumn.byTitle(table, spec.label())
+            .orElseThrow(
+                () ->
+                    new DataFormatException(
+                        "%s has no column %s for the classes; name yours with 'label: COLUMN' in %s.",
+                        table.file(), spec.label().orElse("label"), TableOptions.FILE));
+    List<Column> read = new ArrayList<>();
+    spec.columns().forEach(feature -> table.find(feature.name()).ifPresent(read::add));
+    if (table.options().label().isEmpty()) { // otherwise the owner has chosen it
+      read.add(label);
+    }
+    Set<Column> seen = new HashSet<>();
+    for (Column column : read) {
+      if ((column.role() == Role.PEOPLE && column.isMostlyFilled(rows))
+          || column.role() == Role.TOGETHER) {
+        throw new DataFormatException(
+            "%s: %s names people, so no private run may read it. If it does not, write 'keep: [%2$s]' in %s.",
+            table.file(), column.name(), TableOptions.FILE);
+      }
+      if (!seen.add(column)) { // two readings could differ in a single row
+        throw new DataFormatException(
+            "The run reads %s twice; a private run may read it once.", column.name());
+      }
+    }
+    return label;
+  }
+
+  /** The row that has a sample's label. */
+  int lastRow(int sample) {
+    return starts[sample] + length - 1;
   }
 
   /** A sum, so that the order of the columns does not matter. */

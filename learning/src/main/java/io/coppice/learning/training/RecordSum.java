@@ -29,13 +29,15 @@ public record RecordSum(long[] numbers, int leftOut) {
     mask.zeroPruned(before);
     float[] after = before.clone();
     float[] step = new float[model.length];
+    // Samples without a known label are computed, too. Otherwise the time would count a class.
+    float[] discarded = new float[model.length];
     long[] numbers = new long[model.length];
     int leftOut = 0;
     for (int[] samples : data.records()) {
       Arrays.fill(step, 0);
       for (int sample : samples) {
         trainer.step(data, sample, before, mask, after);
-        addChange(before, after, step);
+        addChange(before, after, data.isKnown(sample) ? step : discarded);
       }
       leftOut += add(step, reach, numbers) ? 0 : 1;
     }

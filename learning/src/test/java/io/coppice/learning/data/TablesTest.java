@@ -184,11 +184,11 @@ class TablesTest {
     Dataset data = read(twenty + "5,1e3\n7,-.5\n");
     DataSpec spec = data.spec();
     assertThat(spec.classes()).isEmpty();
-    assertThat(spec.target()).contains(new Target(30.23, 153.43, ""));
+    assertThat(spec.target()).contains(new Target(5.9875, 5.3881, "")); // without the wild 1e3
 
     Dataset fitted = data.fit(spec);
     assertThat(fitted.classes()).isEqualTo(1);
-    assertThat(fitted.wanted(39)).isEqualTo((float) ((1000 - 30.23) / 153.43));
+    assertThat(fitted.wanted(39)).isEqualTo((float) ((1000 - 5.9875) / 5.3881));
     assertThat(fitted.target().orElseThrow().number(fitted.wanted(40)))
         .isCloseTo(-0.5, within(1e-4));
     Dataset words = read(twenty + "5,dear\n");

@@ -19,7 +19,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -101,12 +100,14 @@ class RecordSumTest {
 
   @Test
   void allRowsOfAPersonAreOneRecordWhateverTheRunSays() throws IOException {
-    Dataset all = table("patient,x,label", 90, i -> "P" + i % 30 + "," + (90 + i) + ".5," + i % 2);
-    // The operator takes the names as classes, and knows only two of them.
-    DataSpec crafted =
-        DataSpec.ofTable(Optional.of("patient"), List.of("P7", "nobody"), all.spec().columns());
+    Dataset all =
+        table(
+            "patient,x,label",
+            90,
+            i -> "P" + i % 30 + "," + (90 + i) + ".5," + (i % 30 == 7 ? 7 : i % 2));
+    DataSpec crafted = all.spec().with(List.of("7", "nobody"), List.of());
     Dataset fitted = all.fitByRecord(crafted, new Shape(1, 1, 1));
-    assertThat(fitted.records()).isDeepEqualTo(new int[][] {{0, 1, 2}});
+    assertThat(fitted.records()).hasDimensions(30, 3);
     assertThat(fitted.aboutRecords()).contains("the same patient");
 
     Architecture network = new Architecture("logistic", 1, 1, 1, 2);
@@ -114,10 +115,9 @@ class RecordSumTest {
     model[model.length - 1] = 50; // it is sure of the wrong class
     assertThat(length(sum(network, fitted, model, Mask.full(network.layout()))))
         .isBetween(0.99 * REACH, REACH);
-    assertThat(
-            all.fitByRecord(crafted.with(List.of("a", "b"), List.of()), new Shape(1, 1, 1))
-                .records())
-        .isEmpty();
+    Dataset unknown =
+        all.fitByRecord(crafted.with(List.of("a", "b"), List.of()), new Shape(1, 1, 1));
+    assertThat(sum(network, unknown, model, Mask.full(network.layout()))).containsOnly(0);
   }
 
   @Test
@@ -132,7 +132,7 @@ class RecordSumTest {
 
   @Test
   void windowsMustNotShareRowsOrPeople() throws IOException {
-    for (String options : List.of("{window: 4, stride: 2}", "{window: 3}")) {
+    for (String options : List.of("{window: 4, stride: 2}", "{window: 5}")) {
       Files.writeString(directory.resolve("data.yaml"), options);
       Dataset series = table("patient,x,label", 80, i -> "P" + i / 4 + "," + i + ".5," + i / 4 % 2);
       assertThatThrownBy(() -> series.fitByRecord(series.spec(), new Shape(1, 1, series.width())))

@@ -1,5 +1,6 @@
 package io.coppice.run.draft;
 
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.nn.Architecture;
@@ -103,11 +104,19 @@ public final class DataDefaults {
    * @throws UserError with the option that names the data
    */
   public static void checkCanPublish(String option, Dataset data) {
-    if (!data.features().isEmpty() && data.size() < LEAST_PUBLISHED) {
+    if (data.height() > 1) {
+      return;
+    }
+    if (data.size() < LEAST_PUBLISHED) {
       throw UserError.badInput(
           "%s has %d samples; with fewer than %d, the means in a definition could reveal single"
               + " ones.",
           option, data.size(), LEAST_PUBLISHED);
+    }
+    if (data.records().length < Anonymity.LEAST_PEOPLE) {
+      throw UserError.badInput(
+          "%s has samples of %d people; with fewer than %d, the means in a definition could reveal single ones.",
+          option, data.records().length, Anonymity.LEAST_PEOPLE);
     }
   }
 

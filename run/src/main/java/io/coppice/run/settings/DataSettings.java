@@ -54,7 +54,7 @@ final class DataSettings {
                 "data.left-out",
                 "a number from 0 to below 1",
                 String.valueOf(DataSpec.USUAL_LEFT_OUT),
-                "An agent does not take part if it cannot use a larger share of its samples")
+                "An agent does not take part if it cannot use a larger share of its samples. Private runs have the default limit, or none if this is higher")
             .otherwise(run -> String.valueOf(DataSpec.USUAL_LEFT_OUT)),
         of(
                 "data.pictures.size",
