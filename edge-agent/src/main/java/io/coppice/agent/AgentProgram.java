@@ -1,6 +1,8 @@
 package io.coppice.agent;
 
 import io.coppice.audit.Owner;
+import io.coppice.learning.data.Outline;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
@@ -78,6 +80,10 @@ public final class AgentProgram extends Program {
   private Optional<AgentSlot> slot = Optional.empty();
   private AgentIdentity identity;
   private AgentData own;
+
+  /** Empty if the owner has named the definition, or even accepts open runs. */
+  private Optional<Outline> outline = Optional.empty();
+
   private DeviceLink speed;
 
   @Override
@@ -101,6 +107,14 @@ public final class AgentProgram extends Program {
     runs.forEach(run -> UserError.checkName("--run", run));
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     own = data.read(slot.map(AgentSlot::number));
+    if (privacy == Demand.required && given.definition().isEmpty()) {
+      outline = Optional.of(new Outline(own.train()));
+    }
+  }
+
+  private AgentData dataFor(RunDefinition run) {
+    outline.ifPresent(usual -> PrivacyDemand.checkReading(run, usual));
+    return own;
   }
 
   private AgentSlot takeSlot(Path directory) {
@@ -138,7 +152,8 @@ public final class AgentProgram extends Program {
   @Override
   protected AgentService start(Log log, MeterRegistry meters) {
     SharedDevice device = SharedDevice.forOneAgent();
-    AgentService agent = new AgentService(log, identity, runs, run -> own, device, speed, meters);
+    AgentService agent =
+        new AgentService(log, identity, runs, this::dataFor, device, speed, meters);
     agent.start();
     return agent;
   }

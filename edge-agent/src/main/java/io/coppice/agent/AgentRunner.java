@@ -27,7 +27,7 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
     super(
         identity.agentId(),
         () -> RunContext.ofAgent(identity.agentId()),
-        () -> new EdgeAgent(log, run, identity, data.get(), device, link, metrics),
+        () -> new EdgeAgent(log, run, identity, data, device, link, metrics),
         metrics.failures());
     this.run = run;
     this.metrics = metrics;

@@ -95,6 +95,7 @@ public final class Budget {
    * @throws RefusedException if the owner does not allow the run
    */
   void reserve(RunDefinition run, Predicate<String> isOver) {
+    checkHasNoise(run);
     if (run.hasNoise()) {
       Key own = new Key(run, RESERVED);
       change(
@@ -103,7 +104,14 @@ public final class Budget {
             lines.keySet().removeIf(key -> key.keepers.equals(RESERVED) && isOver.test(key.run));
             lines.putIfAbsent(own, new Rounds(RecordPrivacy.costOfRound(run), run.lastRound() + 1));
           });
-    } else if (limit.get().filter(Limit::always).isPresent()) {
+    }
+  }
+
+  /**
+   * @throws RefusedException if a run has no noise, and the owner wants it in every run
+   */
+  void checkHasNoise(RunDefinition run) {
+    if (!run.hasNoise() && limit.get().filter(Limit::always).isPresent()) {
       throw refusal("Run %s has no privacy.epsilon, and you want noise in every run.", run.id());
     }
   }

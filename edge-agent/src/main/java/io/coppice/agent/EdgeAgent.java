@@ -50,6 +50,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
+import java.util.function.Supplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -85,7 +86,7 @@ public final class EdgeAgent extends Supervised.Work {
   private final Log log;
   private final RunDefinition run;
   private final AgentIdentity identity;
-  private final AgentData ownData;
+  private final Supplier<AgentData> ownData;
   private final SharedDevice device;
   private final DeviceLink link;
   private final AgentMetrics metrics;
@@ -133,11 +134,14 @@ public final class EdgeAgent extends Supervised.Work {
   /** Bytes that the link has carried. */
   private long carried;
 
+  /**
+   * @param data asked once the run is acceptable otherwise; may throw a {@link RefusedException}
+   */
   public EdgeAgent(
       Log log,
       RunDefinition run,
       AgentIdentity identity,
-      AgentData data,
+      Supplier<AgentData> data,
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {
@@ -305,7 +309,7 @@ public final class EdgeAgent extends Supervised.Work {
       refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
     }
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
-    identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
+    identity.budget().ifPresent(budget -> budget.checkHasNoise(run));
   }
 
   private boolean hasEnded(String runId) {
@@ -330,7 +334,10 @@ public final class EdgeAgent extends Supervised.Work {
 
   private AgentData fittingData() {
     try {
-      AgentData fitted = ownData.fit(run);
+      AgentData own = ownData.get();
+      // Not sooner: a run that waits for the owner would keep the budget from others.
+      identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
+      AgentData fitted = own.fit(run);
       if (run.hasNoise()) {
         // Noise does not hide a refusal, so none may depend on the values of records.
         LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());

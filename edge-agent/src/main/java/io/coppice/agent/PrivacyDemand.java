@@ -1,6 +1,10 @@
 package io.coppice.agent;
 
 import io.coppice.audit.Owner;
+import io.coppice.learning.data.Outline;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Consent;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -13,6 +17,23 @@ import java.util.Optional;
  * @param keepers partners that must run a keeper, usually the agent's own
  */
 public record PrivacyDemand(Owner owner, List<String> keepers) {
+
+  /**
+   * For an agent that cannot ask its owner.
+   *
+   * @throws RefusedException if the run does not read the data in the usual way
+   */
+  static void checkReading(RunDefinition run, Outline usual) {
+    List<String> differences = usual.differences(run.dataSpec(), !run.hasNoise());
+    if (!differences.isEmpty()) {
+      throw new RefusedException(
+          AbsenceReason.CONSENT,
+          "Run %s reads the data in an unusual way. %s Read 'coppice run show %1$s', and allow it with --definition %s.",
+          run.id(),
+          String.join(" ", differences),
+          Consent.digest(run.definition()));
+    }
+  }
 
   /** Why the agent stays away from a run, in one sentence. */
   Optional<String> refusal(TrainingRun run) {

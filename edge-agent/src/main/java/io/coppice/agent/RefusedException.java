@@ -9,7 +9,7 @@ import java.util.Optional;
  * The run does not take this agent, and asking again will not help. The message tells the operator
  * why and what to do.
  */
-final class RefusedException extends RuntimeException {
+public final class RefusedException extends RuntimeException {
 
   private static final long serialVersionUID = 1;
 
@@ -18,12 +18,12 @@ final class RefusedException extends RuntimeException {
   /**
    * @param reason for the operator of the run; null if the agent must not write in this name
    */
-  RefusedException(AbsenceReason reason, String message, Object... arguments) {
+  public RefusedException(AbsenceReason reason, String message, Object... arguments) {
     super(format(message, arguments));
     this.reason = reason;
   }
 
-  Optional<AbsenceReason> reason() {
+  public Optional<AbsenceReason> reason() {
     return Optional.ofNullable(reason);
   }
 }

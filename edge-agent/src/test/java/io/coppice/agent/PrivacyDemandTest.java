@@ -1,8 +1,11 @@
 package io.coppice.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.audit.Owner;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Outline;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.privacy.Consent;
@@ -15,6 +18,8 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class PrivacyDemandTest {
@@ -38,6 +43,21 @@ class PrivacyDemandTest {
   void aPrivateRunOfKnownPartnersIsTaken() {
     assertThat(refusal(run, partners.known())).isEmpty();
     assertThat(refusal(run, partners.known(), "north", "west")).isEmpty();
+  }
+
+  @Test
+  void anUnusualReadingNeedsTheDigest() {
+    RunDefinition digits = RunDefinition.of(run, 0);
+    IntFunction<Outline> ofClass =
+        label ->
+            new Outline(
+                Dataset.ofBytes(
+                    new Dataset.Shape(1, 1, 1, 12),
+                    new byte[9],
+                    IntStream.range(0, 9).map(_ -> label).toArray()));
+    PrivacyDemand.checkReading(digits, ofClass.apply(1));
+    assertThatThrownBy(() -> PrivacyDemand.checkReading(digits, ofClass.apply(11)))
+        .hasMessageContainingAll("your class 11", "--definition " + Consent.digest(run));
   }
 
   @Test

@@ -113,7 +113,7 @@ class AgentServiceTest {
             ring.kafka(),
             RunDefinition.of(read.build(), run.since()),
             identity(),
-            AgentData.of(ring.share(AGENT)),
+            () -> AgentData.of(ring.share(AGENT)),
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(meters, AGENT, run.id()));

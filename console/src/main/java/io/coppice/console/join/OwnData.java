@@ -1,9 +1,11 @@
 package io.coppice.console.join;
 
 import io.coppice.agent.AgentData;
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Outline;
 import io.coppice.learning.data.Split;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.RunDefinition;
@@ -31,6 +33,7 @@ public final class OwnData {
   private final Path path;
   private final Duration interval;
   private Dataset newest;
+  private Outline outline;
 
   /** Stay in use until the newest data have fitted a run; null after that. */
   private Dataset earlier;
@@ -52,6 +55,15 @@ public final class OwnData {
         Duration.ofNanos(
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
     newest = read(say);
+    outline(say);
+  }
+
+  /** Shows the outline as long as it can stand for a yes. */
+  private void outline(Consumer<String> say) {
+    outline = new Outline(newest);
+    if (new Readings(home).isFirstOpen()) {
+      Readings.shown(outline).forEach(say);
+    }
   }
 
   /** Time between two looks: longer for many files. */
@@ -78,7 +90,8 @@ public final class OwnData {
   private Dataset read(Consumer<String> say) {
     Dataset data = Datasets.open(path, Split.TRAIN);
     Dataset usable = usable(data);
-    if (usable.people() < LEAST && !home.hasConsented()) {
+    // Runs with noise need no minimum, and must not be able to tell 49 people from 50.
+    if (usable.people() < LEAST && !home.hasConsented() && home.limit().isEmpty()) {
       throw new DataFormatException(
           "%s has %d samples of different people; a private run needs at least %d, or the"
               + " sum could show them.",
@@ -116,7 +129,7 @@ public final class OwnData {
     try {
       Dataset data = read(say);
       if (stamp() == stampRead) {
-        take(data);
+        take(data, say);
         return true;
       }
     } catch (DataFormatException e) {
@@ -125,13 +138,19 @@ public final class OwnData {
     return false;
   }
 
-  private synchronized void take(Dataset data) {
+  private synchronized void take(Dataset data, Consumer<String> say) {
     earlier = earlier == null ? newest : earlier;
     newest = data;
+    outline(say);
   }
 
   synchronized Dataset newest() {
     return newest;
+  }
+
+  /** As {@link Readings#check}. Runs take turns, because only one reading can be the first. */
+  synchronized void checkReading(RunDefinition run, Consumer<String> say) {
+    new Readings(home).check(run, outline, say);
   }
 
   /** The newest data that fit a run. */
@@ -169,7 +188,7 @@ public final class OwnData {
 
   private static Optional<String> fault(RunDefinition run, Dataset data) {
     try {
-      return Consent.scalingFault(run.fit(data), run.definition());
+      return Consent.scalingFault(AgentData.of(data).fit(run).train(), run.definition());
     } catch (IllegalArgumentException e) {
       return Optional.of(e.getMessage());
     }
@@ -183,7 +202,11 @@ public final class OwnData {
     Lots ofRun = new Lots(home, data, run.dataSpec());
     Dataset chosen = ofRun.choose(all.within(fitted, lot));
     tellWaiting("Run " + run.id(), chosen, fitted, say);
-    if (chosen.people() >= LEAST && Consent.scalingFault(chosen, run.definition()).isEmpty()) {
+    Dataset used = Anonymity.protect(chosen);
+    used.notes().stream()
+        .filter(note -> !data.notes().contains(note))
+        .forEach(note -> say.accept("Run " + run.id() + ": " + note));
+    if (used.people() >= LEAST && Consent.scalingFault(used, run.definition()).isEmpty()) {
       all.remember(lot); // otherwise the agent stays away
       ofRun.remember(chosen);
     }

@@ -146,8 +146,12 @@ public record PartnerHome(String partner, Path directory) {
 
   /** Keeps the keys of unfinished runs. */
   public Path keeperDirectory() {
+    return subdirectory("keeper");
+  }
+
+  Path subdirectory(String name) {
     try {
-      return Files.createDirectories(file("keeper"));
+      return Files.createDirectories(file(name));
     } catch (IOException e) {
       throw cannotWrite(e);
     }

@@ -39,6 +39,9 @@ public final class Questions {
   private static final String KEPT =
       "The question is kept: run 'coppice join' in a terminal. Other runs continue.";
 
+  /** Characters of a line in a question. A category may have thousands of words. */
+  private static final int LONGEST_LINE = 300;
+
   private final PartnerHome home;
   private final PartnerSets sets;
   private final Log log;
@@ -52,6 +55,7 @@ public final class Questions {
   /** They take long to compute, on purpose. */
   private final Map<Partner, String> keyWords = new HashMap<>();
 
+  private final Set<String> askedReadings = new HashSet<>();
   private boolean hasAskedLimit;
 
   public Questions(PartnerHome home, Log log, PrintWriter out) {
@@ -144,7 +148,8 @@ public final class Questions {
   }
 
   /**
-   * Asks about the sets of partners that these runs wait for, and about newcomers.
+   * Asks about the sets of partners that these runs wait for, about newcomers, and about new ways
+   * to read the data.
    *
    * @return whether there was a question
    */
@@ -161,7 +166,39 @@ public final class Questions {
             .distinct()
             .toList();
     open.forEach(this::ask);
-    return askLimit(runs) || !open.isEmpty();
+    boolean hasAsked = askReadings(runs);
+    return askLimit(runs) || hasAsked || !open.isEmpty();
+  }
+
+  private boolean askReadings(List<RunDefinition> runs) {
+    Readings readings = new Readings(home);
+    int before = askedReadings.size();
+    for (RunDefinition run : runs) {
+      if (isOwn(run.partners())
+          && readings.needsYes(run)
+          && !log.state(run).isOver()
+          && askedReadings.add(Readings.file(run))) {
+        ask(readings, run);
+      }
+    }
+    return askedReadings.size() > before;
+  }
+
+  private void ask(Readings readings, RunDefinition run) {
+    out.printf("%nRun %s reads your data in a new way:%n", run.id());
+    for (String line : readings.news(run)) {
+      out.println(
+          "  " + (line.length() > LONGEST_LINE ? line.substring(0, LONGEST_LINE) + " ..." : line));
+    }
+    out.printf("All of it is in %s.%n", home.file(Readings.file(run)));
+    out.println("Each new way lets the operator learn more about your data. Ask why it is needed.");
+    Optional<Boolean> answer = answer("Do you agree to this way of reading your data?");
+    if (answer.isEmpty()) {
+      out.println(KEPT);
+    } else if (readings.needsYes(run)) { // unless another terminal was faster
+      readings.remember(run, answer.get());
+      out.println(answer.get() ? "Agreed." : "To be asked again, run 'coppice join' once more.");
+    }
   }
 
   /** Asks once, when the first run with noise appears. */
@@ -308,7 +345,9 @@ public final class Questions {
             who    %s train one model together.
             what   In each round, this machine trains the model on your data. It sends the change of
                    the model, hidden under random numbers. Only the sum of all changes can be read.
-            data   Your data never leave this machine.
+            data   Your data never leave this machine. Runs read them as shown above, and the operator
+                   can learn that outline. The first run that fits it sets all classes, words and the
+                   scaling. Any other reading needs another yes.
             when   In every private run of these partners, until you stop this command.
             risk   If you join later than others, or leave, sums with and without you can be compared.
                    That shows what your data add on average, such as the share of each class.

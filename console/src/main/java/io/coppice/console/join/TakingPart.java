@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
@@ -12,6 +13,7 @@ import io.coppice.audit.Owner;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.relay.Partners;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Protection;
 import io.coppice.run.relay.RelayException;
@@ -85,17 +87,15 @@ public final class TakingPart implements AutoCloseable {
             Optional.of(new Budget(home.file("budget.txt"), home::limit)));
     agent =
         new AgentService(
-            log,
-            identity,
-            List.of(),
-            run ->
-                run.hasNoise()
-                    ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)
-                    : data.of(run, this::say),
-            device,
-            DeviceLink.ofSpeed("100mbit"),
-            meters);
+            log, identity, List.of(), this::dataFor, device, DeviceLink.ofSpeed("100mbit"), meters);
     worth = new Worth(home, log, device, this::say);
+  }
+
+  private AgentData dataFor(RunDefinition run) {
+    data.checkReading(run, this::say);
+    return run.hasNoise()
+        ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)
+        : data.of(run, this::say);
   }
 
   /**
@@ -108,6 +108,7 @@ public final class TakingPart implements AutoCloseable {
     List<?> answers = answers();
     Set<String> open = Set.of();
     worth.onNewSamples(data.newest());
+    new Readings(home).adoptEarlier(log);
     keeper.start();
     agent.start();
     every(Duration.ofHours(1), renewal);
@@ -141,7 +142,7 @@ public final class TakingPart implements AutoCloseable {
   }
 
   private List<?> answers() {
-    return List.of(new PartnerSets(home).answers(), home.limit());
+    return List.of(new PartnerSets(home).answers(), home.limit(), new Readings(home).answers());
   }
 
   /** Repeats a chore. A failure is told once, until the chore succeeds again. */
@@ -167,7 +168,7 @@ public final class TakingPart implements AutoCloseable {
   private void ask(Questions questions, Runnable renewal) {
     try {
       Set<String> open = keeper.activeRunIds();
-      List<?> now = List.of(questions.invited(), keeper.faults(), open);
+      List<?> now = List.of(questions.invited(), keeper.faults(), agent.faults(), open);
       if (!now.equals(askedAbout)) {
         questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
         askedAbout = now;

@@ -1,0 +1,314 @@
+package io.coppice.console.join;
+
+import io.coppice.agent.RefusedException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Outline;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.run.LogData;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Digests;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.PlainText;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.DataDefinition;
+import io.coppice.schemas.Signatures;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.security.PublicKey;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * The ways of reading its data that an owner has agreed to. A reading is all in a definition that
+ * says how samples become inputs: label, classes, columns, words and scaling.
+ */
+/*
+ *  Each reading has a file with the answer and a description. The agent writes those that need an answer, so a terminal can
+ *  answer for a service without reading the data.
+ */
+record Readings(PartnerHome home) {
+
+  private static final String DIRECTORY = "readings";
+  private static final int WIDTH = 100;
+
+  enum Answer {
+    OPEN,
+    NO,
+    YES,
+    /** Covered by what {@code join} has shown. */
+    FIRST,
+    /** The same, but it lacks a frequent class. Only runs without noise need a yes for that. */
+    ONLY_WITH_NOISE;
+
+    boolean isAgreement() {
+      return this != OPEN && this != NO;
+    }
+
+    boolean allows(RunDefinition run) {
+      return this == ONLY_WITH_NOISE ? run.hasNoise() : isAgreement();
+    }
+  }
+
+  /**
+   * Decides about a run without a look at any sample. The first reading that matches the outline
+   * needs no question.
+   *
+   * @throws RefusedException if the owner has not agreed
+   * @throws DataFormatException if the first reading names a column that the outline lacks
+   */
+  void check(RunDefinition run, Outline outline, Consumer<String> say) {
+    Answer answer = answer(file(run)).orElse(Answer.OPEN);
+    if (answer == Answer.NO) {
+      throw new RefusedException(
+          AbsenceReason.CONSENT,
+          "You stay out of run %s: you have said no to how it reads your data.",
+          run.id());
+    }
+    if (answer.allows(run)) {
+      return;
+    }
+    List<String> differences = outline.differences(run.dataSpec(), true);
+    Stream<String> text = Stream.concat(description(run), differences.stream());
+    boolean isFirst = isFirstOpen() && outline.differences(run.dataSpec(), false).isEmpty();
+    if (isFirst) {
+      // Before the classes. Otherwise a wrong title would let the operator try out classes for
+      // ever.
+      outline.checkTitles(run.dataSpec());
+    }
+    if (isFirst && (run.hasNoise() || differences.isEmpty())) {
+      write(file(run), differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE, text);
+      differences.forEach(difference -> say.accept("Run " + run.id() + ": " + difference));
+      say.accept(
+          "Run %s sets the classes, words and scaling: see %s. Others will need your yes."
+              .formatted(run.id(), home.file(file(run))));
+      return;
+    }
+    if (answer(file(run)).isEmpty()) {
+      write(file(run), Answer.OPEN, text);
+    }
+    throw new RefusedException(
+        AbsenceReason.UNANSWERED,
+        "Run %s waits: you have not agreed to how it reads your data.",
+        run.id());
+  }
+
+  /** Whether the agent stays away from a run until its owner says yes. */
+  boolean needsYes(RunDefinition run) {
+    return answer(file(run)).filter(answer -> !answer.allows(run)).isPresent();
+  }
+
+  /**
+   * What is new in a run's reading, compared with the most similar one that the owner has agreed
+   * to.
+   */
+  List<String> news(RunDefinition run) {
+    List<String> own = text(file(run));
+    return agreed().stream()
+        .filter(file -> !file.equals(file(run)))
+        .map(file -> Set.copyOf(text(file)))
+        .map(known -> own.stream().filter(line -> !known.contains(line)).toList())
+        .min(Comparator.comparing(List::size))
+        .orElse(own);
+  }
+
+  void remember(RunDefinition run, boolean agrees) {
+    write(file(run), agrees ? Answer.YES : Answer.NO, text(file(run)).stream());
+  }
+
+  /** What the owner has said, by file. */
+  Map<String, Answer> answers() {
+    Map<String, Answer> all = all();
+    all.values().retainAll(Set.of(Answer.YES, Answer.NO));
+    return all;
+  }
+
+  /**
+   * Takes over the readings that the agent has trained with under an earlier version, so that its
+   * series continue. Only the agent's own signature proves that.
+   */
+  void adoptEarlier(Log log) {
+    if (Files.exists(home.file(DIRECTORY))) {
+      return;
+    }
+    Map<String, RunDefinition> trained = new HashMap<>();
+    for (RunDefinition run : log.runs()) {
+      if (run.keepers().contains(home.partner())
+          && run.isComputable()
+          && !trained.containsKey(file(run))
+          && hasTrained(log, run)) {
+        trained.put(file(run), run);
+      }
+    }
+    home.subdirectory(DIRECTORY);
+    trained.forEach((file, run) -> write(file, Answer.FIRST, description(run)));
+  }
+
+  private boolean hasTrained(Log log, RunDefinition run) {
+    ByteBuffer digest = ContentDigest.of(run.definition());
+    PublicKey key = home.key().getPublic();
+    return log.submissions(run, run.since()).stream()
+        .filter(
+            update -> update.getBasis() != null && update.getBasis().getDefinition().equals(digest))
+        .anyMatch(update -> Signatures.isSignedBy(update, key));
+  }
+
+  /** Runs with the same reading have the same file. */
+  static String file(RunDefinition run) {
+    DataDefinition data = LogData.write(run.dataSpec());
+    data.setShares(List.of());
+    data.setIgnored(List.of());
+    data.setTargetUnit("");
+    ByteBuffer digest =
+        ContentDigest.ofValues(
+            "Reading",
+            ContentDigest.of(data),
+            run.definition().getArchitecture().getInputShape(),
+            networkScaling(run));
+    return DIRECTORY + "/" + Digests.hex(digest).substring(0, 40) + ".txt";
+  }
+
+  /** A network from a file may scale its input itself. */
+  private static List<String> networkScaling(RunDefinition run) {
+    try {
+      return run.architecture().stack().layers().stream()
+          .takeWhile(LayerSpec.Scaling.class::isInstance)
+          .map(LayerSpec.Scaling.class::cast)
+          .map(scaling -> scaling.factors() + " x + " + scaling.shifts())
+          .toList();
+    } catch (IllegalArgumentException e) {
+      return List.of(); // the agent refuses a network that it cannot compute
+    }
+  }
+
+  private static Stream<String> description(RunDefinition run) {
+    DataSpec spec = run.dataSpec();
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "label"
+            + spec.label().map(name -> " " + name).orElse("")
+            + ": "
+            + spec.target()
+                .map(target -> numbers(target.mean(), target.deviation()))
+                .orElse(words("classes", spec.classes())));
+    lines.add("share of other classes: at most " + spec.leftOut());
+    List<Integer> input = run.definition().getArchitecture().getInputShape();
+    lines.add(
+        spec.columns().isEmpty()
+            ? "size of a sample: " + input
+            : "rows per sample: " + input.getLast());
+    spec.pictures().ifPresent(format -> lines.add("pictures: " + word(format.fit())));
+    if (!spec.means().isEmpty()) {
+      lines.add("all inputs: " + numbers(spec.means(), spec.deviations()));
+    }
+    networkScaling(run).forEach(scaling -> lines.add("scaled by the network: " + scaling));
+    if (!spec.columns().isEmpty()) {
+      lines.add(words("columns", spec.columns().stream().map(Feature::name).toList()));
+    }
+    for (Feature column : spec.columns()) {
+      lines.add(
+          "column "
+              + column.name()
+              + ": "
+              + switch (column) {
+                case Feature.Number number ->
+                    numbers(number.mean(), number.deviation())
+                        + (number.fill().isPresent() ? ", gaps as " + number.filling() : "");
+                case Feature.Category category -> words("words", category.values());
+              });
+    }
+    return lines.stream();
+  }
+
+  private static String word(Enum<?> value) {
+    return value.name().toLowerCase(Locale.ROOT);
+  }
+
+  private static String numbers(Object mean, Object deviation) {
+    return "numbers with mean " + mean + " and deviation " + deviation;
+  }
+
+  private static String words(String what, List<String> words) {
+    return Figures.count(words.size()) + " " + what + " (" + String.join(", ", words) + ")";
+  }
+
+  /** An outline in lines for a terminal. */
+  static List<String> shown(Outline outline) {
+    List<String> lines =
+        new ArrayList<>(List.of("Runs may read your data like this; data.yaml changes it:"));
+    outline
+        .shown()
+        .forEach(
+            (kind, columns) -> {
+              StringBuilder line =
+                  new StringBuilder("  %-9s %s".formatted(kind, columns.getFirst()));
+              for (String column : columns.subList(1, columns.size())) {
+                line.append(',');
+                if (line.length() + column.length() > WIDTH) {
+                  lines.add(line.toString());
+                  line = new StringBuilder(" ".repeat(11));
+                }
+                line.append(' ').append(column);
+              }
+              lines.add(line.toString());
+            });
+    return lines;
+  }
+
+  /** Whether the next reading that matches the outline needs no question. */
+  boolean isFirstOpen() {
+    return agreed().isEmpty();
+  }
+
+  private List<String> agreed() {
+    return all().entrySet().stream()
+        .filter(one -> one.getValue().isAgreement())
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  private Map<String, Answer> all() {
+    Map<String, Answer> all = new TreeMap<>();
+    Stream.ofNullable(home.file(DIRECTORY).toFile().list())
+        .flatMap(Stream::of)
+        .filter(name -> name.matches("[0-9a-f]+\\.txt"))
+        .map(name -> DIRECTORY + "/" + name)
+        .forEach(file -> answer(file).ifPresent(answer -> all.put(file, answer)));
+    return all;
+  }
+
+  /** A damaged answer counts as no, so the owner is asked again. */
+  private Optional<Answer> answer(String file) {
+    return home.lines(file).stream()
+        .findFirst()
+        .map(
+            line ->
+                Stream.of(Answer.values())
+                    .filter(answer -> word(answer).equals(line.strip()))
+                    .findAny()
+                    .orElse(Answer.NO));
+  }
+
+  private List<String> text(String file) {
+    return home.lines(file).stream().skip(1).toList();
+  }
+
+  private void write(String file, Answer answer, Stream<String> text) {
+    home.subdirectory(DIRECTORY);
+    home.write(
+        file,
+        "Your answer to this way of reading your data. To take it back, write 'no' and restart.",
+        Stream.concat(Stream.of(word(answer)), text.map(PlainText::line)));
+  }
+}
