@@ -159,7 +159,7 @@ class TorchTrainer:
             check_samples(test)
         self.lots: Lots | None = None
         self.anonymity: Anonymity | None = None
-        self.knows_classes = False
+        self.knows_classes = self.has_many_outputs = False
         self.try_out()
         self.local = self.local_buffers()
 
@@ -200,7 +200,7 @@ class TorchTrainer:
         if self.step:
             return usable
         if not self.anonymity or self.anonymity.usable != usable:
-            self.anonymity = Anonymity(self.data, usable)
+            self.anonymity = Anonymity(self.data, usable, self.has_many_outputs)
         return self.anonymity.kept
 
     @torch.enable_grad()  # whatever the script has set, as for the steps
@@ -224,6 +224,9 @@ class TorchTrainer:
         statistics = [(buffer, buffer.clone()) for buffer in self.network.model.buffers()]
         try:
             loss = self.loss_of(self.network.model, batch)
+            if self.knows_classes:
+                outputs = self.network.model(batch[0])
+                self.has_many_outputs = not isinstance(outputs, torch.Tensor) or outputs.numel() > len(batch[1])
         except Exception as e:
             raise ValueError(f"The model cannot compute {described}: {e}") from e
         for buffer, before in statistics:

@@ -7,6 +7,7 @@ import torch
 from test_training import cross_entropy, work
 from torch.utils.data import TensorDataset
 
+from coppice.anonymity import Anonymity
 from coppice.training import TorchTrainer
 
 
@@ -28,6 +29,19 @@ def test_an_input_needs_five_samples(people: int, tmp_path: Path) -> None:
 def test_so_does_a_class(people: int, used: int, tmp_path: Path) -> None:
     trainer = private(torch.randn(60, 2), (torch.arange(60) < people).long(), tmp_path)
     assert len(set(trainer.draw(work(trainer.network, seed=None, steps=1, batch=2000))[0])) == used
+
+
+def test_the_bias_does_not_keep_what_one_hot_inputs_lose() -> None:
+    inputs = torch.eye(3)[[1] + [0, 2] * 30]
+    assert Anonymity(TensorDataset(inputs, torch.arange(61) % 2), range(61), True).kept == list(range(1, 61))
+
+
+def test_missing_values_and_counts_to_predict_stay() -> None:
+    inputs = torch.arange(60.0).view(-1, 1)
+    inputs[:6] = torch.nan
+    anonymity = Anonymity(TensorDataset(inputs, torch.arange(60)), range(60), False)
+    assert len(anonymity.kept) == 60
+    assert anonymity.clamp([inputs, None])[0][6:].equal(inputs[6:].clamp(10, 55))
 
 
 def test_a_short_list_of_shares_does_not_find_a_class(tmp_path: Path) -> None:

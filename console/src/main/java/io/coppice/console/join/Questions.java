@@ -40,7 +40,7 @@ public final class Questions {
       "The question is kept: run 'coppice join' in a terminal. Other runs continue.";
 
   /** Characters of a line in a question. A category may have thousands of words. */
-  private static final int LONGEST_LINE = 300;
+  private static final int LONGEST_LINE = 2000;
 
   private final PartnerHome home;
   private final PartnerSets sets;

@@ -28,6 +28,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -49,7 +50,10 @@ record Readings(PartnerHome home) {
     YES,
     /** Covered by what {@code join} has shown. */
     FIRST,
-    /** The same, but it lacks a frequent class. Only runs without noise need a yes for that. */
+    /**
+     * The same, but it lacks a frequent class or most columns. Only runs without noise need a yes
+     * for that.
+     */
     ONLY_WITH_NOISE;
 
     boolean isAgreement() {
@@ -91,8 +95,9 @@ record Readings(PartnerHome home) {
       write(file(run), differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE, text);
       differences.forEach(difference -> say.accept("Run " + run.id() + ": " + difference));
       say.accept(
-          "Run %s sets the classes, words and scaling: see %s. Others will need your yes."
-              .formatted(run.id(), home.file(file(run))));
+          "Run %s learns %s, and sets all words and scaling (%s). Other readings need your yes."
+              .formatted(
+                  run.id(), run.dataSpec().label().orElse("your labels"), home.file(file(run))));
       return;
     }
     if (answer(file(run)).isEmpty()) {
@@ -117,14 +122,33 @@ record Readings(PartnerHome home) {
     List<String> own = text(file(run));
     return agreed().stream()
         .filter(file -> !file.equals(file(run)))
-        .map(file -> Set.copyOf(text(file)))
-        .map(known -> own.stream().filter(line -> !known.contains(line)).toList())
+        .map(file -> text(file))
+        .map(known -> changes(known, own))
         .min(Comparator.comparing(List::size))
         .orElse(own);
   }
 
+  private static List<String> changes(List<String> before, List<String> now) {
+    Set<String> subjects = now.stream().map(line -> line.split(":")[0]).collect(Collectors.toSet());
+    List<String> gone =
+        before.stream()
+            .filter(line -> line.contains(":"))
+            .map(line -> line.split(":")[0])
+            .filter(subject -> !subjects.contains(subject))
+            .toList();
+    List<String> changes = new ArrayList<>(now);
+    changes.removeAll(Set.copyOf(before));
+    if (!gone.isEmpty()) {
+      changes.add("no longer: " + String.join(", ", gone));
+    }
+    return changes;
+  }
+
+  /** A no to a run without noise does not end a series with noise. */
   void remember(RunDefinition run, boolean agrees) {
-    write(file(run), agrees ? Answer.YES : Answer.NO, text(file(run)).stream());
+    if (agrees || !agreed().contains(file(run))) {
+      write(file(run), agrees ? Answer.YES : Answer.NO, text(file(run)).stream());
+    }
   }
 
   /** What the owner has said, by file. */
@@ -210,7 +234,7 @@ record Readings(PartnerHome home) {
             : "rows per sample: " + input.getLast());
     spec.pictures().ifPresent(format -> lines.add("pictures: " + word(format.fit())));
     if (!spec.means().isEmpty()) {
-      lines.add("all inputs: " + numbers(spec.means(), spec.deviations()));
+      lines.add("scaling of all inputs: " + numbers(spec.means(), spec.deviations()));
     }
     networkScaling(run).forEach(scaling -> lines.add("scaled by the network: " + scaling));
     if (!spec.columns().isEmpty()) {

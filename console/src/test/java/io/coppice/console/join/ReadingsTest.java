@@ -173,6 +173,8 @@ class ReadingsTest {
     assertThat(answer(data, run(crafted))).isEqualTo("UNANSWERED");
     assertThat(new Readings(home("a")).news(run(crafted)))
         .contains("It leaves out your class ill.");
+    new Readings(home("a")).remember(run(crafted), false);
+    assertThat(answer(data, run(crafted, "privacy.epsilon=1"))).isEqualTo("joins");
   }
 
   @Test

@@ -3,12 +3,14 @@ package io.coppice.learning.data;
 import static io.coppice.learning.Preconditions.format;
 
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntToLongFunction;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -18,8 +20,9 @@ import java.util.stream.Stream;
  * people. Otherwise a weight would be theirs alone, and its public sum would show their labels.
  */
 /*
- *  These are the usual rules of statistical disclosure control: suppress small cells, and top-code
- *  extreme values. They apply to the network's inputs, so no scaling or fill gets around them. They
+ *  These are the usual rules of statistical disclosure control: suppress small cells, top-code
+ *  extreme values, and round the others.
+ *  They apply to the network's inputs, so no scaling or fill gets around them. They
  *  never refuse, because a refusal would tell a count.
  *
  *  Differential privacy must not use them: the fifth person would change four other records.
@@ -41,11 +44,11 @@ public final class Anonymity {
    * @return may have fewer samples, or none
    */
   public static Dataset protect(Dataset fitted) {
-    Dataset data = withoutRareClasses(withoutDominantPeople(fitted));
+    Dataset data = withoutRareSamples(withoutDominantPeople(fitted));
     long[] persons = IntStream.range(0, data.size()).mapToLong(data::person).toArray();
     Notes notes = new Notes();
     Dataset merged =
-        data.with(data.pixels().withoutRareWords(data.positions(), persons, notes), data.labels());
+        data.with(data.pixels().withoutRareValues(data.positions(), persons, notes), data.labels());
     return clamped(
         merged.noting(notes.list()),
         persons,
@@ -82,6 +85,38 @@ public final class Anonymity {
   private static IntStream evenly(int[] samples, int most) {
     int count = Math.min(most, samples.length);
     return IntStream.range(0, count).map(i -> samples[(int) ((long) i * samples.length / count)]);
+  }
+
+  /** Leaving out some people can make others rare. */
+  private static Dataset withoutRareSamples(Dataset data) {
+    Dataset fewer = withoutUnflagged(withoutRareClasses(data));
+    return fewer.size() == data.size() ? data : withoutRareSamples(fewer);
+  }
+
+  /**
+   * A table may write a category as neighbouring columns of 0 and 1 (one-hot). If the frequent ones
+   * cover all but a few people, the bias minus their weights belongs to those few.
+   */
+  private static Dataset withoutUnflagged(Dataset data) {
+    Predicate<IntStream> areFew =
+        samples ->
+            samples.mapToLong(data::person).distinct().limit(LEAST_PEOPLE).count() < LEAST_PEOPLE;
+    List<BitSet> flags =
+        data.pixels().flags(data.positions()).stream()
+            .filter(flag -> !areFew.test(flag.stream()))
+            .toList();
+    for (int first = 0; first < flags.size(); first++) {
+      BitSet covered = (BitSet) flags.get(first).clone();
+      for (int f = first + 1; f < flags.size() && !covered.intersects(flags.get(f)); f++) {
+        covered.or(flags.get(f));
+        if (covered.cardinality() < data.size()
+            && areFew.test(IntStream.range(0, data.size()).filter(i -> !covered.get(i)))) {
+          return data.subset(covered.stream().toArray())
+              .counting(data, ", because columns of 0 and 1 single out fewer than five people.");
+        }
+      }
+    }
+    return data;
   }
 
   private static Dataset withoutRareClasses(Dataset data) {

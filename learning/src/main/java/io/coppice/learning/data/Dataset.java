@@ -195,6 +195,11 @@ public final class Dataset {
     return groupedBy(i -> people.isNamed(at(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
   }
 
+  /** The column that names people. */
+  Optional<String> personColumn() {
+    return people.column();
+  }
+
   /** What counts as one of the {@link #records}, in a sentence. */
   public String aboutRecords() {
     return people

@@ -134,6 +134,12 @@ public final class Outline {
               .map(this::shown)
               .toList());
     }
+    lines.put(
+        "a person",
+        List.of(
+            data.personColumn()
+                .map(name -> "all samples with the same " + name)
+                .orElse("each sample; if a column names people, write 'together: COLUMN'")));
     lines.values().removeIf(List::isEmpty);
     return lines;
   }
@@ -150,10 +156,10 @@ public final class Outline {
    * How a definition reads the data in another way, in sentences; none if it matches. It may read
    * fewer columns, and know more classes.
    *
-   * @param withClasses false under differential privacy, because one record can make a class
-   *     frequent
+   * @param isStrict whether classes and the number of columns count. Not under differential
+   *     privacy, because one record can make a class frequent
    */
-  public List<String> differences(DataSpec spec, boolean withClasses) {
+  public List<String> differences(DataSpec spec, boolean isStrict) {
     Notes found = new Notes();
     Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
     if (named.isPresent() && label.isPresent() && !named.equals(label)) {
@@ -161,7 +167,7 @@ public final class Outline {
     } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
       compare(named.get(), spec.target().isPresent(), found);
     }
-    if (withClasses && spec.target().isEmpty()) {
+    if (isStrict && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
       lacking.removeAll(spec.classes().stream().map(Notation::composed).toList());
       found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
@@ -170,6 +176,16 @@ public final class Outline {
       find(feature.name())
           .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
     }
+    long readable =
+        kinds.keySet().stream()
+            .filter(column -> !named.equals(Optional.of(column)))
+            .map(kinds::get)
+            .filter(kind -> kind == Kind.NUMBERS || kind == Kind.WORDS)
+            .count();
+    found.addIf(
+        isStrict && 2 * spec.columns().size() < readable,
+        "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination.",
+        spec.columns().size());
     return found.list();
   }
 

@@ -62,7 +62,17 @@ final class People {
             column ->
                 column.role() != Role.TOGETHER
                     && column.gaps() > LEAST_GROUPS * column.different());
-    return names.stream().filter(People::namesPeople).sorted(sparseLast).findFirst();
+    // Nor must five school subjects take the place of many students.
+    boolean areMany =
+        names.stream()
+            .anyMatch(column -> column.role() == Role.PEOPLE && column.different() >= Role.MANY);
+    return names.stream()
+        .filter(People::namesPeople)
+        .filter(
+            column ->
+                !areMany || column.role() == Role.TOGETHER || column.different() >= LEAST_GROUPS)
+        .sorted(sparseLast)
+        .findFirst();
   }
 
   /** For samples of {@code size} values without a table. */

@@ -1,6 +1,8 @@
 package io.coppice.learning.data;
 
+import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** The values of a data set in memory. */
@@ -28,18 +30,27 @@ interface Pixels {
     return Moments.of(Anonymity.withoutWildValues(data, Bounds::widened));
   }
 
+  /**
+   * For each column of only 0 and 1, in the order of the owner's table: which of these samples have
+   * a 1.
+   */
+  default List<BitSet> flags(int[] samples) {
+    return List.of();
+  }
+
   /** Whether the values come from bytes of brightness. */
   default boolean arePictures() {
     return false;
   }
 
   /**
-   * The same values, but each word of a category belongs to at least five people, or to nobody.
+   * The same values, but each word and number of a table belongs to at least five people, or to
+   * nobody.
    *
    * @param samples those that count
    * @param persons of each of these samples
    */
-  default Pixels withoutRareWords(int[] samples, long[] persons, Notes notes) {
+  default Pixels withoutRareValues(int[] samples, long[] persons, Notes notes) {
     return this;
   }
 
@@ -119,6 +130,15 @@ interface Pixels {
     }
   }
 
+  /** Values that are rounded at some positions in a sample. */
+  record Rounded(Pixels pixels, Map<Integer, Levels> levels) implements Pixels {
+    @Override
+    public void copy(int image, float[] target, int offset) {
+      pixels.copy(image, target, offset);
+      levels.forEach((i, own) -> target[offset + i] = own.round(target[offset + i]));
+    }
+  }
+
   /** Values with limits for each position in a sample. */
   record Clamped(Pixels pixels, List<Bounds> bounds) implements Pixels {
 
@@ -145,8 +165,13 @@ interface Pixels {
     }
 
     @Override
-    public Pixels withoutRareWords(int[] samples, long[] persons, Notes notes) {
-      return new Scaled(pixels.withoutRareWords(samples, persons, notes), scaling, plane);
+    public List<BitSet> flags(int[] samples) {
+      return pixels.flags(samples);
+    }
+
+    @Override
+    public Pixels withoutRareValues(int[] samples, long[] persons, Notes notes) {
+      return new Scaled(pixels.withoutRareValues(samples, persons, notes), scaling, plane);
     }
 
     @Override

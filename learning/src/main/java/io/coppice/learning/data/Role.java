@@ -41,7 +41,7 @@ enum Role {
       NOUN.formatted(
           "pat|patient(en)?|pa[cz]iente|u?subj|subject|proband|person|participant|respondent"
               + "|user|customer|kunden?|member|student|employee|donor|speaker|writer|player"
-              + "|(full )?name|e ?mail|mrn|ssn|[pu]id");
+              + "|(full )?name|e ?mail|pseudonym|mrn|ssn|[pu]id");
 
   private static final String THING =
       NOUN.formatted(
@@ -99,7 +99,8 @@ enum Role {
 
   /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */
   static boolean surelyNamesPeople(Column column) {
-    return title(column.name()).matches(PERSON + "|id") && column.different() >= MANY;
+    return title(column.name()).matches(String.join("|", PERSON, ID, NUMBERED))
+        && column.different() >= MANY;
   }
 
   /** "PatientID" and "patient_id" both become "patient id". */
@@ -124,7 +125,7 @@ enum Role {
     if (isNumber && title.matches(INDEX)) {
       return ROWS;
     }
-    if (title.matches(String.join("|", PERSON, THING, ID)) && !has(column, FLAG)) {
+    if (title.matches(String.join("|", PERSON, THING, ID)) && !isFlag(column)) {
       return title.matches(PERSON) ? PEOPLE : THINGS;
     }
     if (has(column, DATE)) {
@@ -147,6 +148,13 @@ enum Role {
         title.matches(NUMBERED) && (column.different() >= MANY || isSpread(column));
     boolean isName = least >= LONG || isUnique || isNumbered;
     return column.countsRows() ? ROWS : isName ? THINGS : VALUES;
+  }
+
+  /** One "pending" among yes and no must not make three people of a column "donor". */
+  private static boolean isFlag(Column column) {
+    return column.different() <= FEW
+        && (column.count(word -> word.matches(FLAG)) >= CellMarks.NUMBERS * column.filled()
+            || column.count(word -> word.matches(FLAG) && word.length() > 1) > 0);
   }
 
   /** One person may have many rows. */

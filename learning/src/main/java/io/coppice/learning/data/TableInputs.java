@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -18,7 +19,12 @@ import java.util.stream.IntStream;
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record TableInputs(
-    List<Feature> wanted, List<Column> columns, List<List<int[]>> inputs, int[] starts, int length)
+    Table table,
+    List<Feature> wanted,
+    List<Column> columns,
+    List<List<int[]>> inputs,
+    int[] starts,
+    int length)
     implements Pixels {
 
   /**
@@ -47,7 +53,7 @@ record TableInputs(
               ? Collections.nCopies(samples.length(), inputs(words, column, table))
               : null);
     }
-    return new TableInputs(features, columns, inputs, samples.starts(), samples.length());
+    return new TableInputs(table, features, columns, inputs, samples.starts(), samples.length());
   }
 
   private static int[] inputs(Feature.Category category, Column column, Table table) {
@@ -66,15 +72,17 @@ record TableInputs(
   }
 
   @Override
-  public Pixels withoutRareWords(int[] samples, long[] persons, Notes notes) {
+  public Pixels withoutRareValues(int[] samples, long[] persons, Notes notes) {
     List<List<int[]>> merged = new ArrayList<>(inputs);
     for (int f = 0; f < wanted.size(); f++) {
       if (wanted.get(f) instanceof Feature.Category category) {
         merged.set(f, new ArrayList<>());
+        // So many numbers may be pseudonyms that nobody has recognised, each with many rows.
+        boolean mayName = columns.get(f).isNumber() && columns.get(f).different() >= Role.MANY;
         long changed = 0;
         for (int i = 0; i < length; i++) {
           int[] found = inputsOf(samples, f, i);
-          int[] moves = moves(found, persons, category.inputs());
+          int[] moves = moves(found, mayName ? new long[found.length] : persons, category.inputs());
           merged
               .get(f)
               .add(Arrays.stream(inputs.get(f).get(i)).map(input -> moves[input]).toArray());
@@ -82,13 +90,49 @@ record TableInputs(
         }
         notes.addIf(
             changed > 0,
-            "%s: fewer than five people share the word in %,d of its cells. These count as 'other', or as the"
+            "%s: too few people may share the word in %,d of its cells. These count as 'other', or as the"
                 + " most frequent word.",
             category.name(),
             changed);
       }
     }
-    return new TableInputs(wanted, columns, merged, starts, length);
+    Map<Integer, Levels> levels = levels(samples, persons);
+    notes.addIf(
+        !levels.isEmpty(), "Numbers are rounded to values that at least five people share.");
+    return new Rounded(new TableInputs(table, wanted, columns, merged, starts, length), levels);
+  }
+
+  /** By position in a sample. */
+  private Map<Integer, Levels> levels(int[] samples, long[] persons) {
+    Map<Integer, Levels> levels = new HashMap<>();
+    float[] values = new float[samples.length];
+    int position = 0;
+    for (int f = 0; f < wanted.size(); f++) {
+      if (wanted.get(f) instanceof Feature.Number number) {
+        for (int i = 0; i < length; i++) {
+          for (int s = 0; s < samples.length; s++) {
+            values[s] = number.input(columns.get(f).number(starts[samples[s]] + i));
+          }
+          levels.put(position + i, new Levels(values, persons));
+        }
+      }
+      position += wanted.get(f).inputs() * length;
+    }
+    return levels;
+  }
+
+  @Override
+  public List<BitSet> flags(int[] samples) {
+    return table.columns().stream()
+        .filter(
+            column ->
+                column.areWhole() && column.range().getMin() == 0 && column.range().getMax() == 1)
+        .map(
+            column ->
+                IntStream.range(0, samples.length)
+                    .filter(s -> column.number(starts[samples[s]]) == 1)
+                    .collect(BitSet::new, BitSet::set, BitSet::or))
+        .toList();
   }
 
   private int[] inputsOf(int[] samples, int feature, int row) {

@@ -75,7 +75,7 @@ class AnonymityTest {
             patients(lab),
             spec(new Feature.Category("x", IntStream.range(0, 100).mapToObj(lab).toList())));
     assertThat(alike(data)).containsExactly(600L);
-    assertThat(data.notes().toString()).contains("x: fewer than five people share the word in 600");
+    assertThat(data.notes().toString()).contains("x: too few people may share the word in 600");
   }
 
   @ParameterizedTest
@@ -108,6 +108,35 @@ class AnonymityTest {
     assertThat(alike(protect(patients(p -> p < 4 ? own : "0"), spec(crafted))))
         .containsExactly(600L);
     assertThat(alike(protect(patients(p -> p < 5 ? own : "0"), spec(crafted)))).hasSize(2);
+  }
+
+  @Test
+  void everyNumberIsSharedByFivePeople() throws IOException {
+    Dataset ages = protect(patients(p -> "" + p), spec(number("x")));
+    assertThat(alike(ages)).hasSize(20).containsOnly(6 * 5L);
+    assertThat(inputs(ages, 6 * 49)).containsExactly(47f);
+    Feature filled = new Feature.Number("x", 0, 1, OptionalDouble.of(0.6));
+    Dataset flags = protect(patients(p -> p == 0 ? "" : "" + p % 2), spec(filled));
+    assertThat(IntStream.range(0, 600).mapToObj(i -> inputs(flags, i).getFirst()))
+        .containsOnly(0f, 1f);
+  }
+
+  @Test
+  void theBiasDoesNotKeepWhatOneHotColumnsLose() throws IOException {
+    Dataset data =
+        table(
+            "a,c,b,x,label",
+            100,
+            i -> (i < 2 ? "0,1,0," : i < 40 ? "1,0,0," : "0,0,1,") + i + ".5," + i % 2);
+    assertThat(alike(protect(data, spec(number("b"), number("a")))))
+        .containsExactlyInAnyOrder(38L, 60L);
+  }
+
+  @Test
+  void numbersThatMayNamePeopleAreNoWords() throws IOException {
+    Dataset data = table("cow,x,label", 600, i -> i / 6 + "," + i + ".5," + i / 6 % 2);
+    assertThat(alike(protect(data, spec(new Feature.Category("cow", List.of("0", "1"))))))
+        .containsExactly(600L);
   }
 
   @Test

@@ -208,6 +208,20 @@ class PeopleTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"yes, no", "1, 0"})
+  void oneOddCellDoesNotMakePeopleOfAFlag(String yes, String no) throws IOException {
+    Dataset data =
+        open(
+            write(
+                "a.csv",
+                "patient,donor,label",
+                40,
+                i -> "P" + i + "," + (i == 7 ? "pending" : i < 20 ? yes : no) + "," + i % 2));
+    assertThat(data.records().length).isEqualTo(40);
+    assertThat(data.spec().ignored()).containsExactly("patient");
+  }
+
   @Test
   void onePersonDoesNotShiftTheWindowsOfOthers() throws IOException {
     Files.writeString(directory.resolve("data.yaml"), "window: 4");
