@@ -46,12 +46,39 @@ public final class Owner {
     Optional<Objection> partners =
         objection(
             run, all, run.hasNoise() ? agreements.toRunWithNoise(all) : agreements.toRun(all));
-    return partners.isPresent() ? partners : toDefinition(log, run);
+    Optional<Objection> first = fromMemory(run).or(() -> partners);
+    return first.isPresent() ? first : toDefinition(log, run);
+  }
+
+  /** What the owner knows better than the log. It also counts for runs that have begun. */
+  public Optional<Objection> fromMemory(RunDefinition run) {
+    Set<Partner> retired = agreements.retired(run.partners());
+    if (!retired.isEmpty()) {
+      return Optional.of(
+          new Objection(
+              AbsenceReason.RETIRED,
+              "You stay out of run %s: it has replaced or withdrawn keys of %s."
+                  .formatted(run.id(), Agreements.names(retired))));
+    }
+    return agreements.isLost(run.id()) ? Optional.of(wentBack(run)) : Optional.empty();
+  }
+
+  /** The objection to a run that the log shows for a second time. */
+  public static Objection wentBack(RunDefinition run) {
+    return new Objection(
+        AbsenceReason.RESTORED,
+        "You stay out of run %s: the log went back, and you know another seal for this name."
+            .formatted(run.id()));
   }
 
   /** The same for the partners that have contributed to a round. */
   public Optional<Objection> toSum(RunDefinition run, Set<Partner> partners) {
-    return run.hasNoise() ? Optional.empty() : objection(run, partners, agreements.toSum(partners));
+    return fromMemory(run)
+        .or(
+            () ->
+                run.hasNoise()
+                    ? Optional.empty()
+                    : objection(run, partners, agreements.toSum(partners)));
   }
 
   private static Optional<Objection> objection(

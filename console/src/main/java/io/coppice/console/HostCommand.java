@@ -10,6 +10,7 @@ import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.log.Log;
+import io.coppice.run.user.Figures;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -18,6 +19,7 @@ import io.coppice.service.StopSignal;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -56,13 +58,15 @@ final class HostCommand extends Subcommand {
             .map(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));
     Coalition coalition = Coalition.in(directory, name);
     LogFile.open(directory.resolve("coppice.log"));
+    var told = new HashSet<>(coalition.partners().lost().entrySet());
     try (StopSignal stop = new StopSignal();
         Federation services = start(coalition, test);
         RelayServer relay =
             new RelayServer(
                 services.log(),
                 coalition.partners(),
-                Door.open(coalition, port == null ? coalition.address().getPort() : port),
+                Door.open(coalition, port == null ? coalition.address().getPort() : port)
+                    .narrowed(),
                 new SimpleMeterRegistry())) {
       out.printf(
           "%nPartners reach this machine at %s. The page is at %s%n",
@@ -75,6 +79,13 @@ final class HostCommand extends Subcommand {
       out.println("Ctrl-C ends it. A new start continues where this one stops.");
       while (!stop.await(Duration.ofSeconds(1))) {
         services.checkAggregator();
+        for (var lost : coalition.partners().lost().entrySet()) {
+          if (told.add(lost)) {
+            out.printf(
+                "The log went back: it lacks what %s has seen of %s. docs/years.md says what to do after a restore.%n",
+                lost.getKey(), Figures.list(lost.getValue(), 10));
+          }
+        }
       }
     }
   }

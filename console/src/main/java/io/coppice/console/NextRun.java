@@ -27,9 +27,12 @@ import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
@@ -82,18 +85,32 @@ final class NextRun {
     return earlier.id();
   }
 
-  /** After tumours-1 comes tumours-2. Date and time would collide if cron starts two series. */
-  String id() {
+  /**
+   * After tumours-1 comes tumours-2. Date and time would collide if cron starts two series.
+   *
+   * @param lost ids that partners refuse
+   */
+  String id(Set<String> lost, Consumer<String> notes) {
     String stem =
         earlier.id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
-    return stem
-        + (1
+    int number =
+        1
             + all.stream()
                 .map(view -> view.run().id())
                 .filter(id -> id.matches(stem + "\\d{1,5}"))
                 .mapToInt(id -> Integer.parseInt(id.substring(stem.length())))
                 .max()
-                .orElse(1));
+                .orElse(1);
+    List<String> skipped = new ArrayList<>();
+    while (lost.contains(stem + number)) {
+      skipped.add(stem + number++);
+    }
+    if (!skipped.isEmpty()) {
+      notes.accept(
+          "The log went back: partners have seen %s, so this run gets the next name."
+              .formatted(Figures.list(skipped, 10)));
+    }
+    return stem + number;
   }
 
   /** A copy of a draft that continues. Prints what the old model is worth on the newest data. */

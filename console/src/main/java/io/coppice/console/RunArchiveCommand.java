@@ -131,6 +131,11 @@ final class RunArchiveCommand extends Subcommand {
       }
     }
     try (BundleEvidence copy = BundleEvidence.open(bundle)) {
+      if (copy.manifest().ledger().filter(head -> !head.digest().equals(view.seal())).isPresent()) {
+        throw UserError.failed(
+            "%s has another seal than run %s, as after a restore: rename it, and try again.",
+            bundle, runId);
+      }
       Verification result =
           new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
       if (!result.holds()

@@ -31,8 +31,10 @@ import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.IntFunction;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -105,11 +107,21 @@ final class RunStartCommand extends Subcommand {
     if (next == null) {
       draft = data == null ? DataDefaults.ofModel(draft) : suit(draft);
     }
+    Set<String> lost = new HashSet<>();
+    if (coalition.isPresent()) {
+      coalition.get().partners().lost().values().forEach(lost::addAll);
+    }
     TrainingRun run =
         draft
             .complete()
             .setRunId(
-                draft.runId().orElse(next == null ? LocalDateTime.now().format(NEW_ID) : next.id()))
+                draft
+                    .runId()
+                    .orElseGet(
+                        () ->
+                            next == null
+                                ? LocalDateTime.now().format(NEW_ID)
+                                : next.id(lost, notes::add)))
             .setCreatedAt(Instant.now())
             .build();
     if (ifAbsent && draft.runId().isEmpty()) {

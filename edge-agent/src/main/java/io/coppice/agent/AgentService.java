@@ -105,6 +105,13 @@ public final class AgentService extends RunService {
     work(runner.run().id(), List.of());
   }
 
+  @Override
+  protected void forgetRuns() {
+    super.forgetRuns();
+    runners.values().forEach(AgentRunner::forget);
+    runners.clear();
+  }
+
   /** Joins unfinished runs again, as after a crash, because the data have changed. */
   public void rejoin() {
     restarts.add(runner -> runner.phase() != EdgeAgent.Phase.FINISHED);

@@ -140,9 +140,19 @@ final class KeeperMemory {
         base64.encodeToString(pair.getPublic().getEncoded()));
   }
 
-  /** Forgets the run. From now on, nobody can read what was sent to this keeper. */
+  /** Whether the run of this file has ended before. New keys would unblind its rounds again. */
+  static boolean hasEnded(Path file) {
+    return Files.exists(endMark(file));
+  }
+
+  private static Path endMark(Path file) {
+    return Path.of(file + ".ended");
+  }
+
+  /** Forgets the keys. From now on, nobody can read what was sent to this keeper. */
   void delete() {
     try {
+      WholeFile.writeSecret(endMark(file), new byte[0]);
       Files.deleteIfExists(file);
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -1,6 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.LiveVerifier;
+import io.coppice.audit.Owner;
 import io.coppice.audit.Owner.Objection;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
@@ -84,6 +85,9 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
   /** Why it waits for its owner. */
   private volatile Optional<Objection> question = Optional.empty();
 
+  /** Whether the owner's memory allows the run. A keeper that has joined must ask that, too. */
+  private boolean mayResume;
+
   /** What the operator was told last; null before the first time. */
   private Optional<AbsenceReason> told;
 
@@ -163,6 +167,21 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
   }
 
   private void act() throws InterruptedException {
+    if (!mayResume) {
+      question =
+          identity
+              .owner()
+              .fromMemory(run)
+              .or(
+                  () ->
+                      KeeperMemory.hasEnded(file)
+                          ? Optional.of(Owner.wentBack(run))
+                          : Optional.empty());
+      if (question.isPresent()) {
+        return;
+      }
+      mayResume = true;
+    }
     if (hasLostKeys) {
       refusal =
           new Objection(
@@ -227,7 +246,9 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
     ByteBuffer list = ContentDigest.of(run.id(), named);
     if (!memory.allows(named.getRound(), list)) {
       refuse(
-          AbsenceReason.LOG, named.getRound(), "it was unblinded before with other contributors");
+          AbsenceReason.RESTORED,
+          named.getRound(),
+          "it was unblinded before with other contributors");
       return;
     }
     question = identity.owner().toSum(run, checks.partners(named));

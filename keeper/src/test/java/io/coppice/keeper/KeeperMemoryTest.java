@@ -71,7 +71,8 @@ class KeeperMemoryTest {
   @Test
   void nothingIsLeftOfAFinishedRun() {
     KeeperMemory.create(file).delete();
-    assertThat(directory).isEmptyDirectory();
+    assertThat(directory.toFile().listFiles()).singleElement().matches(mark -> mark.length() == 0);
+    assertThat(KeeperMemory.hasEnded(file)).isTrue();
     assertThat(KeeperMemory.read(file)).isEmpty();
   }
 }

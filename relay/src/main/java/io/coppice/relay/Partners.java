@@ -17,13 +17,16 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
@@ -44,6 +47,12 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
    * have it.
    */
   static final String EVALUATOR = "the evaluator";
+
+  /** End of the files with the runs that a partner misses. */
+  private static final String LOST = ".lost";
+
+  private static final String AFTER_RESTORE =
+      " If the operator has restored a backup, it must invite you again; keep your directory.";
 
   /** How long an invitation is valid. */
   private static final int VALID_DAYS = 14;
@@ -68,11 +77,34 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
           .map(file -> file.getFileName().toString())
           .filter(LogKeys::isName)
           .sorted()
-          .map(name -> find(name).orElseThrow())
+          .flatMap(name -> find(name).stream())
           .toList();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Keeps the runs of which a partner has seen more than the log has, one in each line. */
+  synchronized void noteLost(String name, String lines) throws IOException {
+    List<String> runs = lines.lines().filter(LogKeys::isName).toList();
+    if (!runs.equals(lost(name))) {
+      WholeFile.write(directory.resolve(name + LOST), file -> Files.write(file, runs));
+    }
+  }
+
+  /** The runs that each partner misses in the log, if any. It refuses their names. */
+  public Map<String, List<String>> lost() throws IOException {
+    Map<String, List<String>> lost = new TreeMap<>();
+    for (Partner partner : all()) {
+      lost.put(partner.name(), lost(partner.name()));
+    }
+    lost.values().removeIf(List::isEmpty);
+    return lost;
+  }
+
+  private List<String> lost(String name) throws IOException {
+    Path file = directory.resolve(name + LOST);
+    return Files.exists(file) ? Files.readAllLines(file) : List.of();
   }
 
   /** Who may log in with this name. */
@@ -98,6 +130,8 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
               PublicKeys.fromBase64(invited[0]),
               LocalDate.parse(invited[1]),
               lines.stream().skip(1).map(line -> TrustedKeysFile.parse("", line)).findFirst()));
+    } catch (NoSuchFileException e) {
+      return Optional.empty(); // just withdrawn
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -150,7 +184,8 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
                 () ->
                     Refusal.of(
                         403,
-                        "Partner %s is not invited, or no longer: ask the operator.",
+                        "Partner %s is not invited, or no longer: ask the operator."
+                            + AFTER_RESTORE,
                         agent.getPartner()));
     if (!Signatures.isSigned(
         Invitation.redeemed(address, line),
@@ -158,7 +193,8 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
         Signatures.publicKey(partner.invitation()))) {
       throw Refusal.of(
           403,
-          "This is not the newest invitation of partner %s: ask the operator for it.",
+          "This is not the newest invitation of partner %s: ask the operator for it."
+              + AFTER_RESTORE,
           partner.name());
     }
     if (partner.agent().isPresent()) {

@@ -29,7 +29,9 @@ import io.micronaut.http.server.netty.NettyServerCustomizer;
 import io.micronaut.runtime.server.EmbeddedServer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URI;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Arrays;
@@ -56,6 +58,7 @@ import org.slf4j.LoggerFactory;
  *  POST /v1/login                                   partner, challenge, signature -> token
  *  POST /v1/partners                                redeems an invitation
  *  GET  /v1/partners                                all partners, with the lines of their agents
+ *  PUT  /v1/lost                                    runs of which the partner has seen more
  *  GET  /v1/log                                     topics with their numbers of partitions
  *  GET  /v1/schemas/{id}                            a schema
  *  GET  /v1/schemas/{topic}                         the id of its newest schema, and the schema
@@ -94,6 +97,25 @@ public final class RelayServer implements Service {
           coalition.address().toString(),
           new InetSocketAddress(port),
           Optional.of(coalition.key().tls()));
+    }
+
+    /**
+     * Listens only on loopback if the address says so. Names are not looked up: many machines map
+     * their public name to 127.0.1.1.
+     */
+    public Door narrowed() {
+      String host = URI.create(address).getHost();
+      try {
+        InetAddress named =
+            host.equalsIgnoreCase("localhost")
+                ? InetAddress.getLoopbackAddress()
+                : InetAddress.ofLiteral(host);
+        return named.isLoopbackAddress()
+            ? new Door(address, new InetSocketAddress(named, listen.getPort()), tls)
+            : this;
+      } catch (IllegalArgumentException e) {
+        return this; // a name
+      }
     }
   }
 
@@ -231,6 +253,10 @@ public final class RelayServer implements Service {
   private byte[] answer(Partner partner, Request request) throws IOException, InterruptedException {
     return switch (request.route()) {
       case "GET partners" -> bytes(partnerLines());
+      case "PUT lost" -> {
+        partners.noteLost(partner.name(), request.text(Request.LONGEST_TEXT));
+        yield bytes("Noted.");
+      }
       case "GET log" -> bytes(topicLines());
       case "GET schemas" -> bytes(schema(request.word(0)));
       case "POST schemas" ->

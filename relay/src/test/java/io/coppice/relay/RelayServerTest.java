@@ -296,7 +296,8 @@ class RelayServerTest {
     Invitation newer = coalition.invite("invited");
     assertThatThrownBy(() -> redeem(invitation, directory.resolve("thief.pem")))
         .hasMessage(
-            "This is not the newest invitation of partner invited: ask the operator for it.");
+            "This is not the newest invitation of partner invited: ask the operator for it."
+                + " If the operator has restored a backup, it must invite you again; keep your directory.");
     redeem(newer, directory.resolve("invited-again.pem"));
     assertThatThrownBy(
             () -> Log.of(member(newer, directory.resolve("invited.pem")).cluster()).runs())

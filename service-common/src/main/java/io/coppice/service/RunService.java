@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -33,8 +34,11 @@ public abstract class RunService implements Service {
   protected final Counter failures;
 
   private final IgnoredLog ignored;
-  private final Supervised<Supervised.Work> finder;
+  private final Supplier<Supervised<Supervised.Work>> finders;
   private final Map<String, List<Supervised<?>>> workers = new ConcurrentSkipListMap<>();
+
+  private volatile Supervised<Supervised.Work> finder;
+  private boolean isClosed;
 
   /** Null until {@link #wasFinished} has read the ledgers. */
   private Set<String> finished;
@@ -50,7 +54,8 @@ public abstract class RunService implements Service {
     this.failures =
         meters.counter(
             "coppice." + name + ".failures", "Times that work on a run failed and started over");
-    this.finder = new Supervised<>(name, () -> null, this::finder, failures);
+    this.finders = () -> new Supervised<>(name, () -> null, this::finder, failures);
+    this.finder = finders.get();
     meters.gauge("coppice." + name + ".runs", "Runs that it works on", this::activeRuns);
     meters.gauge(
         "coppice." + name + ".faults", "What is failing now; see /health", () -> faults().size());
@@ -59,6 +64,21 @@ public abstract class RunService implements Service {
   /** Starts to look for runs and returns at once. */
   public final void start() {
     finder.start();
+  }
+
+  /** Starts, and first drops all that it has read. After the log went back, no offset is valid. */
+  public final synchronized void startOver() {
+    if (!isClosed) {
+      finder.close();
+      forgetRuns();
+      finder = finders.get();
+      finder.start();
+    }
+  }
+
+  protected void forgetRuns() {
+    release(runs());
+    finished = null;
   }
 
   /**
@@ -147,6 +167,9 @@ public abstract class RunService implements Service {
 
   @Override
   public void close() {
+    synchronized (this) {
+      isClosed = true;
+    }
     finder.close();
     release(runs());
   }

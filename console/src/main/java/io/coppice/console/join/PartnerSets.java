@@ -1,16 +1,20 @@
 package io.coppice.console.join;
 
+import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.nio.file.Files;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -25,6 +29,9 @@ record PartnerSets(PartnerHome home) implements Agreements {
 
   /** The keys were compared, but nobody trains with this set: for former partners. */
   static final String KNOWN = "known";
+
+  /** The relay has stopped listing these keys. Only a later "yes" brings one back. */
+  static final String GONE = "gone";
 
   private static final String FILE = "sets.txt";
   private static final String NEWEST_KEYS = "partners.txt";
@@ -63,6 +70,12 @@ record PartnerSets(PartnerHome home) implements Agreements {
   }
 
   void add(String word, Set<Partner> partners) {
+    synchronized (PartnerSets.class) {
+      append(word, partners);
+    }
+  }
+
+  private void append(String word, Set<Partner> partners) {
     home.write(
         FILE,
         "Your answers about sets of partners. For each set, the last one counts.",
@@ -92,6 +105,112 @@ record PartnerSets(PartnerHome home) implements Agreements {
     return known().anyMatch(partner::equals);
   }
 
+  /** Keys whose partner has a newer one that the owner has agreed to. They never come back. */
+  private Set<Partner> replaced() {
+    List<Partner> keys = known().distinct().toList();
+    return agreed().stream()
+        .flatMap(Set::stream)
+        .flatMap(
+            newer ->
+                keys.stream()
+                    .limit(Math.max(0, keys.indexOf(newer)))
+                    .filter(older -> older.getName().equals(newer.getName())))
+        .collect(Collectors.toSet());
+  }
+
+  @Override
+  public Set<Partner> retired(Set<Partner> partners) {
+    Set<Partner> retired = new HashSet<>();
+    for (Answer answer : answers()) {
+      if (answer.word.equals(GONE)) {
+        retired.addAll(answer.partners);
+      } else if (answer.word.equals(YES)) {
+        retired.removeAll(answer.partners);
+      }
+    }
+    retired.addAll(replaced());
+    retired.retainAll(partners);
+    return retired;
+  }
+
+  boolean isAgreed(Set<Partner> partners) {
+    return toRun(partners).orElse(false) && retired(partners).isEmpty();
+  }
+
+  /** How often one of these partners has left. */
+  long departures(Set<Partner> partners) {
+    return answers().stream()
+        .filter(
+            answer -> answer.word.equals(GONE) && !Collections.disjoint(answer.partners, partners))
+        .count();
+  }
+
+  /** Whether a "yes" could count: no key is replaced, and withdrawn ones are invited again. */
+  boolean mayAsk(Set<Partner> partners, List<String> invited) {
+    return Collections.disjoint(partners, replaced())
+        && joined(invited).containsAll(retired(partners));
+  }
+
+  /** The keys in the relay's list. Those who have not joined have only a name. */
+  static Set<Partner> joined(List<String> invited) {
+    return invited.stream()
+        .filter(line -> line.contains(" "))
+        .map(line -> TrustedKeysFile.parse("", line))
+        .map(agent -> new Partner(agent.getPartner(), agent.getPublicKey()))
+        .collect(Collectors.toSet());
+  }
+
+  /** Retires the keys that the relay no longer lists. */
+  void noteDepartures(Supplier<String> invited, Supplier<List<RunDefinition>> runs) {
+    // In this order: the owner may agree to a newcomer while the list is on its way.
+    List<Partner> known = known().toList();
+    retire(known, joined(invited.get().lines().toList()), runs);
+  }
+
+  /**
+   * Earlier versions noted no departures. But the last "yes" shows them, unless it was for a sum or
+   * a run that the log still explains.
+   */
+  void noteEarlierDepartures(List<RunDefinition> runs) {
+    List<Partner> known = known().toList();
+    Set<Partner> last = agreed().reversed().stream().findFirst().orElse(Set.copyOf(known));
+    if (runs.stream()
+        .noneMatch(
+            run ->
+                run.isPrivate()
+                    && run.partners().containsAll(last)
+                    && run.definition().getPrivacy().getQuorum() <= last.size())) {
+      retire(known, last, () -> runs);
+    }
+  }
+
+  private void retire(
+      List<Partner> known, Set<Partner> staying, Supplier<List<RunDefinition>> runs) {
+    Set<Partner> gone = new HashSet<>(known);
+    gone.removeAll(staying);
+    gone.removeAll(retired(gone));
+    gone.removeIf(partner -> runs.get().stream().anyMatch(run -> isDirect(partner, run)));
+    if (!gone.isEmpty()) {
+      add(GONE, gone);
+    }
+  }
+
+  /** A partner next to the brokers has agents with keys of their own. No relay lists it. */
+  private static boolean isDirect(Partner partner, RunDefinition run) {
+    return run.definition().getTrustedKeys() != null
+        && run.partners().contains(partner)
+        && run.definition().getTrustedKeys().stream()
+            .anyMatch(
+                agent ->
+                    agent.getPartner().equals(partner.getName())
+                        && !agent.getPublicKey().equals(partner.getPublicKey()));
+  }
+
+  @Override
+  public boolean isLost(String runId) {
+    return LogMemory.isLost(home, runId);
+  }
+
   /** A "no" counts for runs with noise, too. */
   @Override
   public Optional<Boolean> toRunWithNoise(Set<Partner> partners) {
@@ -101,7 +220,8 @@ record PartnerSets(PartnerHome home) implements Agreements {
   @Override
   public Optional<Boolean> toRun(Set<Partner> partners) {
     return answers().reversed().stream()
-        .filter(answer -> answer.partners.equals(partners) && !answer.word.equals(KNOWN))
+        .filter(answer -> answer.partners.equals(partners))
+        .filter(answer -> answer.word.equals(YES) || answer.word.equals(NO))
         .findFirst()
         .map(answer -> answer.word.equals(YES));
   }

@@ -12,7 +12,6 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -50,7 +49,7 @@ public final class Questions {
       new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()));
 
   /** A "no" counts until the next start. */
-  private final Set<Set<Partner>> asked = new HashSet<>();
+  private final Set<List<?>> asked = new HashSet<>();
 
   /** They take long to compute, on purpose. */
   private final Map<Partner, String> keyWords = new HashMap<>();
@@ -107,12 +106,7 @@ public final class Questions {
 
   /** The coalition, if everybody has joined. */
   private Optional<Set<Partner>> joined(List<String> invited) {
-    return Optional.of(
-            invited.stream()
-                .filter(line -> line.contains(" "))
-                .map(line -> TrustedKeysFile.parse("", line))
-                .map(agent -> new Partner(agent.getPartner(), agent.getPublicKey()))
-                .collect(Collectors.toSet()))
+    return Optional.of(PartnerSets.joined(invited))
         .filter(all -> all.size() >= Math.max(invited.size(), Settings.LEAST_PARTNERS));
   }
 
@@ -125,9 +119,11 @@ public final class Questions {
   private Stream<Set<Partner>> needed(List<RunDefinition> runs) {
     return log.states(runs).stream()
         .filter(state -> !state.isOver() && isOwn(state.run().partners()))
+        .filter(state -> !sets.isLost(state.run().id()))
         .filter(
             state ->
                 !state.run().hasNoise()
+                    || !sets.retired(state.run().partners()).isEmpty()
                     || !sets.toRunWithNoise(state.run().partners()).orElse(false))
         .flatMap(state -> Stream.concat(Stream.of(state.run().partners()), summed(state).stream()));
   }
@@ -158,11 +154,11 @@ public final class Questions {
     Optional<Set<Partner>> grown =
         joined(invited()).filter(all -> !all.stream().allMatch(sets::knows));
     Stream<Set<Partner>> unanswered =
-        Stream.concat(needed(runs), grown.stream())
-            .filter(partners -> !sets.toRun(partners).orElse(false));
+        Stream.concat(needed(runs), grown.stream()).filter(partners -> !sets.isAgreed(partners));
     List<Set<Partner>> open =
         Stream.concat(unanswered, needed(continuingStrangers(runs)))
-            .filter(partners -> !asked.contains(partners))
+            .filter(partners -> !asked.contains(question(partners)))
+            .filter(partners -> sets.mayAsk(partners, invited()))
             .distinct()
             .toList();
     open.forEach(this::ask);
@@ -250,6 +246,11 @@ public final class Questions {
         .toList();
   }
 
+  /** After a departure, the same set is a new question. */
+  private List<?> question(Set<Partner> partners) {
+    return List.of(partners, sets.departures(partners));
+  }
+
   private void ask(Set<Partner> partners) {
     out.printf("%nA new set of partners: %s.%n", Agreements.names(partners));
     sets.agreed().stream()
@@ -268,7 +269,14 @@ public final class Questions {
     boolean areKnown =
         Stream.concat(partners.stream(), trained(partners).stream()).allMatch(sets::knows);
     Set<Partner> former = areKnown ? Set.of() : showWords(partners);
-    asked.add(partners);
+    Set<Partner> back = sets.retired(partners);
+    if (!back.isEmpty()) {
+      out.printf(
+          "These keys were withdrawn, and are back: %s. A restored backup does that, too.%n"
+              + "Call these partners. Agree only if they have joined again, and have never lost that key.%n",
+          Agreements.names(back));
+    }
+    asked.add(question(partners));
     Optional<Boolean> answer =
         answer(
             areKnown
@@ -279,7 +287,7 @@ public final class Questions {
     } else if (answer.get()) {
       agree(partners, former);
       out.println("Agreed.");
-    } else if (!sets.toRun(partners).orElse(false)) { // unless another terminal was faster
+    } else if (!sets.isAgreed(partners)) { // unless another terminal was faster
       sets.add(PartnerSets.NO, partners);
       out.println("You stay out of their runs. To be asked again, run 'coppice join' once more.");
     }

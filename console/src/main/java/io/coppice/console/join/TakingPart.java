@@ -48,7 +48,7 @@ public final class TakingPart implements AutoCloseable {
 
   /** A thread for each, because one may wait for a person or the relay for days. */
   private final ScheduledExecutorService chores =
-      Executors.newScheduledThreadPool(4, Thread.ofPlatform().daemon().factory());
+      Executors.newScheduledThreadPool(5, Thread.ofPlatform().daemon().factory());
 
   private final SharedDevice device = SharedDevice.forOneAgent();
   private final PartnerHome home;
@@ -109,8 +109,8 @@ public final class TakingPart implements AutoCloseable {
     Set<String> open = Set.of();
     worth.onNewSamples(data.newest());
     new Readings(home).adoptEarlier(log);
-    keeper.start();
-    agent.start();
+    LogMemory memory = new LogMemory(home, log, this::say);
+    every(Duration.ofMillis(500), () -> memory.look(this::startOver));
     every(Duration.ofHours(1), renewal);
     every(Duration.ofSeconds(2), () -> ask(questions, renewal));
     every(data.interval(), this::takeNewData);
@@ -139,6 +139,11 @@ public final class TakingPart implements AutoCloseable {
       }
       worth.onRuns(agent.activeRunIds(), data::newest);
     }
+  }
+
+  private void startOver() {
+    keeper.startOver();
+    agent.startOver();
   }
 
   private List<?> answers() {

@@ -14,6 +14,7 @@ import io.coppice.testing.Partners;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -33,11 +34,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 class OtherPartnersTest {
 
   private final Map<String, Partner> byName = new HashMap<>();
+  private PartnerSets sets;
   private Owner owner;
 
   @BeforeEach
   void answer(@TempDir Path directory) {
-    PartnerSets sets = new PartnerSets(new PartnerHome("a", directory));
+    sets = new PartnerSets(new PartnerHome("a", directory));
     sets.add(PartnerSets.YES, set("a b c d"));
     sets.add(PartnerSets.KNOWN, set("e"));
     sets.add(PartnerSets.NO, set("a b d"));
@@ -85,6 +87,39 @@ class OtherPartnersTest {
       throws InterruptedException {
     assertThat(outcome(owner.toRun(null, run(names, false)))).isEqualTo(bare);
     assertThat(outcome(owner.toRun(null, run(names, true)))).isEqualTo(noisy);
+  }
+
+  private void assertRuns(String names, String expected) throws InterruptedException {
+    for (boolean hasNoise : List.of(false, true)) {
+      assertThat(outcome(owner.toRun(null, run(names, hasNoise)))).isEqualTo(expected);
+      assertThat(outcome(owner.toSum(run(names, hasNoise), set(names)))).isEqualTo(expected);
+    }
+  }
+
+  @Test
+  void replacedKeyNeverComesBackButStaysKnownForOldModels() throws InterruptedException {
+    sets.add(PartnerSets.YES, set("a b c* d"));
+    sets.add(PartnerSets.KNOWN, set("c"));
+    sets.add(PartnerSets.YES, set("a b c d"));
+
+    assertRuns("a b c d", "RETIRED");
+    assertRuns("a b c* d", "yes");
+    assertThat(set("c")).allMatch(owner::knows);
+  }
+
+  @Test
+  void answersOfAnEarlierVersionShowWhoHasLeft() throws InterruptedException {
+    sets.add(PartnerSets.YES, set("a b c"));
+    RunDefinition run = run("a b c d", false);
+    sets.noteEarlierDepartures(List.of(run));
+    assertRuns("a b c d", "yes"); // with a quorum of 3, d may only have been late
+
+    run.definition().getPrivacy().setQuorum(4);
+    sets.noteEarlierDepartures(List.of(run));
+    assertRuns("a b c d", "RETIRED");
+
+    sets.add(PartnerSets.YES, set("a b c d"));
+    assertRuns("a b c d", "yes");
   }
 
   /** The fourth is late, excluded, or has no agent in the definition. */

@@ -17,6 +17,16 @@ public interface Agreements {
   /** Whether the owner has this key from the partner itself, not only from the operator. */
   boolean knows(Partner partner);
 
+  /** Those of these keys that the owner knows as replaced or withdrawn. They stay known. */
+  default Set<Partner> retired(Set<Partner> partners) {
+    return Set.of();
+  }
+
+  /** Whether the owner has seen more of a run with this id than the log has now. */
+  default boolean isLost(String runId) {
+    return false;
+  }
+
   /** Whether the owner agrees to runs of exactly these partners; empty until it answers. */
   Optional<Boolean> toRun(Set<Partner> partners);
 

@@ -10,6 +10,7 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
@@ -56,6 +57,17 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   /** What the relay says about the partners, a line for each. */
   public String partners() {
     return text(Request.get("/v1/partners"));
+  }
+
+  /** Tells the operator of which runs this partner has seen more than the log has. */
+  public void tellLost(Collection<String> runIds) {
+    try {
+      client.ask(new Request("PUT", "/v1/lost", String.join("\n", runIds).getBytes(UTF_8)));
+    } catch (RelayException e) {
+      if (e.status() != 404) { // a backup may bring back an older relay
+        throw e;
+      }
+    }
   }
 
   int partitions(Topic topic) {

@@ -79,6 +79,13 @@ public final class Absence {
           case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
           case BUDGET -> "its owner's limit for privacy.epsilon does not allow this run";
           case KEYS -> "its keeper has lost its keys for this run; start a new run";
+          case RESTORED ->
+              "the log went back, and it knows another seal for this name; 'coppice run finish'"
+                  + " ends the run, then start one with a new name";
+          case RETIRED ->
+              "it knows a key of this run as replaced or withdrawn. After a restore, repeat 'coppice"
+                  + " invite --again' and '--withdraw'; 'coppice run finish' ends the run. If a"
+                  + " withdrawn partner is really back, 'coppice join' asks the owner";
           case LOG ->
               "its Coppice is too old for the run, or the log is wrong; 'coppice audit verify' checks the log";
         };
