@@ -48,7 +48,8 @@ class Agent:
 
     def start(self, ended: "Callable[[Agent, BaseException | None], None]") -> None:
         """The last task tells that the run is over for this partner, and what went wrong."""
-        threading.Thread(target=self._follow, args=[ended], name=f"coppice-{self.run.id}", daemon=True).start()
+        self.thread = threading.Thread(target=self._follow, args=[ended], name=f"coppice-{self.run.id}", daemon=True)
+        self.thread.start()
 
     def _compute(self, task: Asked | Snapshot) -> None:
         """If this fails, the keeper stays: the others may be enough to continue."""

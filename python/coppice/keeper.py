@@ -123,7 +123,7 @@ class Keeper:
             return False
         number = named["round"]
         if number < self.memory.round or (number == self.memory.round and list_digest != self.memory.answered):
-            self.refuse(number, "it was unblinded before with other contributors")
+            self.refuse(number, "it was unblinded before with other contributors", "RESTORED")
         trusted = {agent["agentId"]: agent["publicKey"] for agent in self.run.definition["trustedKeys"]}
         found = submissions(self.log, self.run, opened_round["openedAt"] - SLACK_MILLIS, trusted)
         updates = [found.get(contributor["submissionDigest"], {}) for contributor in named["contributors"]]
@@ -163,10 +163,15 @@ class Keeper:
 
     def is_agreed(self, partners: Keys) -> bool:
         """A sum without a straggler shows as much as a run without it."""
-        absence = None if self.run.has_noise else Sets(self.partner.directory).absence(partners)
+        sets = Sets(self.partner.directory)
+        absence = None if self.run.has_noise else sets.absence(partners)
+        if sets.retired(self.run.partners):
+            absence, partners = "RETIRED", self.run.partners
         if absence != self.absence:
             self.partner.report(self.log, self.run, [self.partner.name], absence)
-            if absence:
+            if absence == "RETIRED":
+                print(sets.about_retired(self.run), flush=True)
+            elif absence:
                 print(f"Run {self.run.id} waits for your yes to a sum of {', '.join(sorted(partners))}.", flush=True)
         self.absence, self.question = absence, partners if absence else None
         return not absence
@@ -192,9 +197,9 @@ class Keeper:
             self.refuse(number, f"it has updates of only {len(partners)} known partners, and needs {least}")
         return {name: self.run.partners[name] for name in partners}
 
-    def refuse(self, number: int, because: str) -> None:
+    def refuse(self, number: int, because: str, reason: str = "LOG") -> None:
         raise Refused(
-            f"Keeper {self.partner.name} does not unblind round {number} of run {self.run.id}: {because}.")
+            f"Keeper {self.partner.name} does not unblind round {number} of run {self.run.id}: {because}.", reason)
 
 
 def forget(partner: Partner, finished: set[str]) -> None:

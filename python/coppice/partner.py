@@ -124,9 +124,9 @@ class Partner:
         write_secret(self.directory / "invitation", invitation.content)  # then 'coppice join' needs no argument
         return Log(relay)
 
-    def vouch(self, relay: Relay) -> None:
+    def vouch(self, relay: Relay, again: bool = False) -> None:
         """Vouches for the agent for a year, unless it has done so today."""
-        if self.vouched == today():
+        if self.vouched == today() and not again:
             return
         self.vouched = today()
         invitation, until = self.invitation, today() + datetime.timedelta(days=365)

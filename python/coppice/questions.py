@@ -83,7 +83,7 @@ could make a sum show single samples.
     def need(self, needed: list[Keys], needs_limit: bool = False) -> None:
         """Asks about the next of these sets, and returns at once. A question about another set is withdrawn."""
         self.needed, self.needs_limit = needed, needs_limit
-        due = [partners for partners in needed if partners not in self.asked and self.sets.answer(partners) != "yes"]
+        due = [partners for partners in needed if partners not in self.asked and self.sets.absence(partners)]
         if due and not self.asking.is_alive():
             self.asking = threading.Thread(target=self._ask, args=[due[0]], name="coppice-question", daemon=True)
             self.asking.start()
@@ -107,10 +107,14 @@ could make a sum show single samples.
             print("\nThe question is kept: run 'coppice join' in a terminal, or give max_epsilon=.", flush=True)
 
     def _ask(self, partners: Keys) -> None:
-        before, names = self.sets.answer(partners), ", ".join(sorted(partners))
+        before, names = self.sets.absence(partners), ", ".join(sorted(partners))
         question = f"\nA new set of partners: {names}.\n"
-        for shown in self.sets.shown_by(partners):
+        for shown in filter(None, self.sets.shown_by(partners)):
             question += f"Comparing its sums with earlier ones shows what the data of {shown} add.\n"
+        if back := self.sets.retired(partners):
+            question += (
+                f"These keys were withdrawn, and are back: {', '.join(back)}. A restored backup does that, too.\n"
+                "Call these partners. Agree only if they have joined again, and have never lost that key.\n")
         if self.sets.knows(partners):
             question += "Do you agree to train with this set?"
         else:
@@ -118,15 +122,16 @@ could make a sum show single samples.
             question += "\nDid you hear the same words, and do you agree to train with this set?"
         discard_typed()
         try:
-            agrees = is_yes(question, lambda: partners in self.needed and self.sets.answer(partners) == before)
+            agrees = is_yes(question, lambda: partners in self.needed and self.sets.absence(partners) == before)
             self.sets.remember("yes" if agrees else "no", partners)
         except TimeoutError:
             print("\nThis question needs no answer here any more.", flush=True)
-            if self.sets.answer(partners) == before:
+            if self.sets.absence(partners) == before:
                 return
         except Refused:
             print("\nThe question is kept: to answer it, run this script or 'coppice join' in a terminal.", flush=True)
-        self.asked.append(partners)
+        if self.sets.absence(partners):  # after a yes, a departure makes it a new question
+            self.asked.append(partners)
 
     def close(self) -> None:
         """Leaves the terminal to the script."""

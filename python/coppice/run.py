@@ -101,15 +101,20 @@ class Runs:
         ends = self.log.offsets(list(self.positions), END)
         while any(self.positions[place] < end for place, end in ends.items()):
             entries, self.positions = self.log.fetch(self.positions, 1)
+            self.check()
             for entry in entries:
                 if entry.topic == "rounds":
-                    self._note(entry.key, *self.log.decode(entry)["event"])
+                    self.note(entry, *self.log.decode(entry)["event"])
                 elif entry.key not in self.defined:
                     self.defined.add(entry.key)
                     new.append(read_run(self.log, entry))
         return sorted(new, key=lambda run: run.since)
 
-    def _note(self, run: str, kind: str, event: Record) -> None:
+    def check(self) -> None:
+        """Raises if the positions are no longer valid."""
+
+    def note(self, entry: Entry, kind: str, event: Record) -> None:
+        run = entry.key
         if kind == "RoundOpened":
             self.begun.add(run)
         elif kind == "RoundClosed":

@@ -11,14 +11,15 @@ from typing import NamedTuple
 
 from coppice.agent import Agent, Tasks
 from coppice.keeper import Keeper, forget
+from coppice.log_memory import LogMemory, WentBackError
 from coppice.noise import Budget, promise
 from coppice.partner import Partner, listed_partners
 from coppice.questions import Questions
 from coppice.records import Arrays, Floats
 from coppice.refused import Refused
-from coppice.relay import FOREVER, Log
+from coppice.relay import FOREVER, Log, RelayError
 from coppice.rules import run_faults, trainer_faults
-from coppice.run import Run, Runs
+from coppice.run import Run
 from coppice.sets import Keys, Sets
 from coppice.trainer import Trainer
 
@@ -53,7 +54,8 @@ class TakingPart:
         self.sets = Sets(partner.directory)
         self.budget = Budget(partner.directory)
         self.questions = Questions(partner.name, self.sets)
-        self.runs = Runs(log)
+        self.runs = LogMemory(log, partner.directory)
+        self.is_compared = False  # the log with what the partner remembers
         self.listed: Keys = {}
         self.invited: list[str] = []  # and not joined yet
         self.waiting: list[Waiting] = []
@@ -93,8 +95,14 @@ class TakingPart:
                 if (self.result or self.failure) and not self._stays():
                     return
                 self.next_look = time.monotonic() + LOOK_EVERY
-            with contextlib.suppress(queue.Empty):
-                self.tasks.get(timeout=0.25)()
+            try:
+                with contextlib.suppress(queue.Empty):
+                    self.tasks.get(timeout=0.25)()
+            except RelayError:  # the relay may no longer know the run
+                runs = self.runs
+                self._read()
+                if runs is self.runs:
+                    raise
 
     def _await_partners(self) -> Keys:
         """The set of the first start: that of a run which waits, or else the coalition when it is complete."""
@@ -114,10 +122,37 @@ class TakingPart:
 
     def _read(self) -> None:
         self.partner.vouch(self.log.relay)
-        for run in self.runs.read_on():
+        try:
+            new = self.runs.read_on()
+            self.runs.check()
+        except WentBackError:
+            self._start_over()
+            return
+        except RelayError as e:
+            if e.status == 403:  # the answer to a voucher says what to do
+                self.partner.vouch(self.log.relay, again=True)
+            raise
+        if not self.is_compared:
+            self.runs.tell()
+            self.sets.note_earlier_departures(new)
+            self.is_compared = True
+        self.runs.save()
+        known = self.sets.compared()  # first: the owner may agree to a newcomer while the list is on its way
+        self.listed, self.invited = listed_partners(self.log)
+        self.sets.retire(known - self.listed.items())
+        for run in new:
             if run.id == self.wanted or (run.id not in self.runs.finished and self._is_named(run)):
                 self._consider(run)
-        self.listed, self.invited = listed_partners(self.log)
+
+    def _start_over(self) -> None:
+        print("The operator's log went back, as after a restored backup. Reading it again.", flush=True)
+        self.log.relay.is_closed = True
+        for agent in self.agents:
+            agent.thread.join()  # two keepers must never share a memory
+        self.log.relay.is_closed = False
+        self.agents, self.waiting, self.tasks, self.failure = [], [], queue.Queue(), None
+        self.runs, self.is_compared = LogMemory(self.log, self.partner.directory), False
+        self._read()
 
     def _look(self) -> None:
         self._read()
@@ -132,6 +167,7 @@ class TakingPart:
                 needed.append(question)
         if not self.invited and len(self.listed) >= LEAST_PARTNERS and not self.sets.knows(self.listed):
             needed.append(self.listed)
+        needed = [partners for partners in needed if self.sets.may_ask(partners, self.listed)]
         self.questions.need(needed, any(self._needs_limit(waiting) for waiting in self.waiting))
 
     # ---- The start of a run
@@ -145,6 +181,15 @@ class TakingPart:
     def _consider(self, run: Run) -> None:
         if not self._is_named(run):
             raise Refused(f"Run {run.id} does not name {self.partner.name}: ask the operator for a run that does.")
+        if run.id in self.runs.lost:
+            why = Refused(
+                f"You stay out of run {run.id}: the log went back, and you know another seal for this name.",
+                "RESTORED")
+            if self.sets.retired(run.partners):
+                why = Refused(self.sets.about_retired(run), "RETIRED")
+            keeper = [self.partner.name] if run.is_private else []
+            self._stay_away(run, [] if run.id in self.runs.finished else [self.partner.agent, *keeper], why)
+            return
         trainer = self.trainer.fork()
         barred = next(run_faults(run, self.partner, self.open_runs and self.wanted in (None, run.id)), None)
         fault = barred or next(trainer_faults(run, trainer), None)
@@ -170,7 +215,8 @@ class TakingPart:
             if absence != reported:
                 self.partner.report(self.log, run, [self.partner.agent if trainer else self.partner.name], absence)
                 again = " You have said no; each start asks once more." if absence == "DECLINED" else ""
-                print(f"Run {run.id} waits for your {needed}.{again}", flush=True)
+                waits = f"Run {run.id} waits for your {needed}.{again}"
+                print(self.sets.about_retired(run) if absence == "RETIRED" else waits, flush=True)
             return Waiting(run, trainer, absence)
         try:
             if trainer and not is_finished:

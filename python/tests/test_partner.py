@@ -49,6 +49,23 @@ def test_each_set_has_its_own_answer(sets: Sets) -> None:
     assert "\nyes a:YQ== b:Yg== c:Yw==\nno a:YQ== b:Yg== d:ZA==\n" in (sets.directory / "sets.txt").read_text()
 
 
+def test_replaced_key_never_comes_back(sets: Sets) -> None:
+    renewed = FIRST | {"c": b"new"}
+    sets.remember("yes", renewed)
+    sets.remember("yes", FIRST)
+    assert [sets.absence(FIRST), sets.absence(FIRST, True), sets.absence(renewed)] == ["RETIRED", "RETIRED", None]
+    assert sets.knows(FIRST) and not sets.may_ask(FIRST, FIRST)
+
+
+def test_withdrawn_key_needs_an_invitation_and_a_new_yes(sets: Sets) -> None:
+    sets.remember("yes", SECOND)
+    sets.note_earlier_departures([])
+    assert sets.absence(FIRST) == sets.absence(FIRST, True) == "RETIRED"
+    assert sets.may_ask(FIRST, FIRST) and not sets.may_ask(FIRST, SECOND)
+    sets.remember("yes", FIRST)
+    assert sets.absence(FIRST) is None
+
+
 def test_open_question_blocks_nothing(
         sets: Sets, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr("coppice.questions.key_words", lambda name, key: f"words of {name}")

@@ -240,16 +240,19 @@ class PythonPartnersTest {
   }
 
   private void runOfFormerPartnerBlocksNothing(RunDefinition old) throws Exception {
+    Files.delete(directory.resolve("b/b/keeper/old.keys"));
+    count(Map.of("ANSWERS", ""), "b");
+    awaitAbsence(old, "b", AbsenceReason.KEYS);
+    killAll();
     coalition.partners().withdraw("c");
     ring.kafka().command(old.id(), RunAction.RESUME, "", "");
     RunDefinition brief = counting("brief", 2, "rounds=1");
     RunDefinition longer = counting("longer", 2, "rounds=3");
     RunDefinition mistake = counting("mistake", 2, "rounds=1");
     ring.kafka().command(mistake.id(), RunAction.STOP, "", "");
-    Files.delete(directory.resolve("b/b/keeper/old.keys"));
     count(Map.of("ANSWERS", "n\n"), "a");
     count(Map.of("ANSWERS", "y\n"), "b", "d");
-    awaitAbsence(old, "b", AbsenceReason.KEYS);
+    awaitAbsence(old, "b-agent", AbsenceReason.RETIRED);
     awaitAbsence(brief, "a-agent", AbsenceReason.DECLINED);
     assertThat(ring.log(brief).joins()).noneMatch(joined -> joined.getAgentId().startsWith("a"));
     ring.await(
