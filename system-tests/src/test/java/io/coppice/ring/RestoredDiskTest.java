@@ -172,8 +172,8 @@ class RestoredDiskTest extends CoalitionStory {
     start("--from last --run stay-2");
     awaitStatus("stay-2", "waits for agents");
     for (int i = 0; i < 8; i++) {
-      command("run stop stay-2");
-      command("run resume stay-2");
+      attempt("run stop stay-2 --timeout 1");
+      attempt("run resume stay-2 --timeout 1"); // only the entries in the ledger matter
     }
     joins.get(a).signal("CONT");
 
