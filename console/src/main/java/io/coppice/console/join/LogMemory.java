@@ -50,7 +50,7 @@ final class LogMemory {
   /** Runs whose ledger has led to the known seal, so that the next one may replace it. */
   private final Set<String> growing = new HashSet<>();
 
-  /** By time, as of the last look. */
+  /** The least offsets that the log must have for some times. */
   private Map<Long, Map<Place, Long>> offsets = Map.of();
 
   private long newestTime;
@@ -94,8 +94,12 @@ final class LogMemory {
         isCompared = true;
         startOver.run();
       }
-      reader.poll(LOOK).forEach(this::take);
-      if (isCompared) {
+      List<LogReader.Entry> entries = reader.poll(LOOK);
+      entries.forEach(this::take);
+      if (isCompared && !entries.isEmpty()) {
+        // The log may go back before the next look. Whole seconds keep the requests few.
+        var least = offsets.computeIfAbsent((newestTime / 1000 + 1) * 1000, _ -> new HashMap<>());
+        entries.forEach(entry -> least.merge(Place.of(entry), entry.offset() + 1, Math::max));
         save();
       }
     }
@@ -112,12 +116,13 @@ final class LogMemory {
       }
       Map<Long, Map<Place, Long>> next = new HashMap<>();
       for (long time : List.of(RecordSource.END, newestTime + 1)) {
-        next.put(time, source.offsets(places, time));
+        next.put(time, new HashMap<>(source.offsets(places, time)));
       }
       boolean hasFallen = false;
       for (long time : offsets.keySet()) {
         var now = next.containsKey(time) ? next.get(time) : source.offsets(places, time);
-        hasFallen |= places.stream().anyMatch(at -> now.get(at) < offsets.get(time).get(at));
+        var least = offsets.get(time);
+        hasFallen |= least.keySet().stream().anyMatch(at -> now.get(at) < least.get(at));
       }
       offsets = next;
       return hasFallen;
