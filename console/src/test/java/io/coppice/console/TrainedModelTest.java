@@ -27,13 +27,14 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 class TrainedModelTest {
 
+  private static final int ROUNDS = 15;
   private static final int SIDE = 28;
   private static final int HEADER = 16;
 
   @TempDir private Path temporary;
 
   @Test
-  void demosModelIsAccurateAndLearnsRotatedDigits() throws Exception {
+  void demosModelIsAccurateAndLearnsOnWithoutADip() throws Exception {
     Path first = temporary.resolve("first");
     System.setProperty("coppice.home", ".."); // the digits are in the project's directory
     String demo = run("demo", "--dir", first);
@@ -52,17 +53,27 @@ class TrainedModelTest {
     assertThat(out).contains(String.format(Locale.ROOT, "before round 0: accuracy %.4f", before));
     JsonNode end = new ObjectMapper().readTree(report(second).toFile()).at("/final/accuracy");
     assertThat(before).isBetween(0.5, 0.9);
-    assertThat(end.asDouble()).as(out).isGreaterThan(before + 0.05);
+    assertThat(end.asDouble()).as(out).isGreaterThan(before + 0.03);
+    assertNoDip(second, before);
+
+    Path upright = SmallMnist.write(temporary.resolve("upright"), 3000, 500);
+    Path third = temporary.resolve("third");
+    train(upright, onnx, third);
+    assertNoDip(third, accuracyInOnnxRuntime(onnx, Datasets.open(upright, Split.TEST)));
+  }
+
+  private static void assertNoDip(Path directory, double before) throws IOException {
+    JsonNode rounds = new ObjectMapper().readTree(report(directory).toFile()).get("rounds");
+    assertThat(rounds.valueStream().map(round -> round.path("accuracy").asDouble()))
+        .as("accuracies after a start at %s", before)
+        .hasSize(ROUNDS)
+        .allMatch(accuracy -> accuracy > before - 0.015);
   }
 
   private static String train(Path data, Object model, Path directory) {
     List<Object> call = new ArrayList<>(List.of("demo", "--data", data, "--model", model));
-    call.addAll(List.of("--dir", directory, "--report", report(directory), "--no-privacy"));
-    call.addAll(
-        List.of(
-            "--agents", 2, "--rounds", 8, "--local-steps", 30, "--set", "pruning.initial=false"));
-    // With the defaults, a trained model first loses accuracy, and needs 30 rounds.
-    call.addAll(List.of("--partition", "iid", "--set", "training.server-optimiser=plain"));
+    call.addAll(List.of("--dir", directory, "--report", report(directory)));
+    call.addAll(List.of("--agents", 5, "--rounds", ROUNDS, "--set", "evaluation.every=1"));
     return run(call.toArray());
   }
 

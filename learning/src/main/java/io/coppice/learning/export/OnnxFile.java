@@ -34,7 +34,9 @@ import java.util.Set;
  */
 public final class OnnxFile {
 
-  private static final String RUN = "coppice.run";
+  /** Metadata with the run that has trained the model. */
+  public static final String RUN = "coppice.run";
+
   private static final String ROUND = "coppice.round";
   private static final String MASK_VERSION = "coppice.maskVersion";
   private static final String NETWORK = "coppice.network";

@@ -150,6 +150,9 @@ public final class Continuation {
     if (hasNoise != earlier.hasNoise()) {
       dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)");
     }
+    if (!isCut(run) && FineTuning.isIn(run)) {
+      dropped.addAll(FineTuning.DEFAULTS.keySet());
+    }
     DEPENDS.forEach(
         (keys, other) -> {
           String before = Settings.find(other).orElseThrow().text(run).orElse("false");
@@ -179,7 +182,7 @@ public final class Continuation {
     return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
   }
 
-  private static boolean hasDensity(RunDraft draft) {
+  static boolean hasDensity(RunDraft draft) {
     return draft.text("pruning.density").or(() -> draft.text("pruning.max-density")).isPresent();
   }
 
@@ -211,6 +214,9 @@ public final class Continuation {
             .orValue(
                 "model.file",
                 ContinuedModel.toLog(earlier, from, outputs, layout -> new float[layout.size()]));
+    if (classes.size() == old.classes().size()) {
+      next = next.keepingTask();
+    }
     boolean cutsAgain =
         isCut(earlier.definition()) && policy(draft, earlier.definition()).equals(UnitPruning.NAME);
     return cutsAgain ? next.orValue(COST, targetCost(earlier, mask, outputs)) : next;

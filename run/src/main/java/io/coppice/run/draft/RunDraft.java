@@ -11,6 +11,7 @@ import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.settings.ModelFile;
 import io.coppice.run.settings.Rules;
@@ -44,6 +45,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 
 /**
  * The settings that a user gave in a file and in options. {@link #complete} adds the defaults and
@@ -96,6 +98,9 @@ public final class RunDraft {
   /** What the data suggests. */
   private DataSpec proposed = DataSpec.ofClasses(List.of());
 
+  /** Whether the run continues an earlier one, with the same classes. */
+  private boolean keepsTask;
+
   public RunDraft() {}
 
   private RunDraft(RunDraft other) {
@@ -104,6 +109,7 @@ public final class RunDraft {
     inherited.putAll(other.inherited);
     problems.addAll(other.problems);
     proposed = other.proposed;
+    keepsTask = other.keepsTask;
   }
 
   /**
@@ -183,6 +189,13 @@ public final class RunDraft {
   RunDraft orValue(String key, Object value) {
     RunDraft draft = new RunDraft(this);
     draft.inherited.put(key, value);
+    return draft;
+  }
+
+  /** A copy that continues an earlier run, with the same classes. */
+  RunDraft keepingTask() {
+    RunDraft draft = new RunDraft(this);
+    draft.keepsTask = true;
     return draft;
   }
 
@@ -368,13 +381,34 @@ public final class RunDraft {
               ? value.text()
               : chosen.containsKey(setting.key())
                   ? chosen.get(setting.key())
-                  : setting.fallback().apply(run);
+                  : fallback(setting, run);
       Optional<String> problem =
           text == null ? Optional.empty() : read(setting, text, run, found.isEmpty());
       problem.ifPresentOrElse(
           what -> found.add(start(setting.key()) + what), () -> read.add(setting.key()));
     }
     return run;
+  }
+
+  private String fallback(Setting setting, TrainingRun run) {
+    return FineTuning.DEFAULTS.containsKey(setting.key()) && fineTunes(run)
+        ? FineTuning.DEFAULTS.get(setting.key())
+        : setting.fallback().apply(run);
+  }
+
+  /** A model that gets new classes or is cut has much to learn, and keeps the usual steps. */
+  private boolean fineTunes(TrainingRun run) {
+    boolean isChosen =
+        Stream.of(given.keySet(), defaults.keySet(), inherited.keySet())
+            .flatMap(Set::stream)
+            .anyMatch(FineTuning.DEFAULTS::containsKey);
+    boolean isCut =
+        UnitPruning.NAME.equals(text(POLICY).orElse(defaults.get(POLICY)))
+            || Continuation.hasDensity(this);
+    return !isChosen
+        && !isCut
+        && FineTuning.suits(run)
+        && (keepsTask || FineTuning.isExported(run));
   }
 
   private DataSpec readData(List<String> found) {

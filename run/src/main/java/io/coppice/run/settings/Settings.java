@@ -210,7 +210,7 @@ public final class Settings {
                   "training.learning-rate",
                   ABOVE_ZERO,
                   "0.1",
-                  "Step size in round 0; by default 0.01 with data.target")
+                  "Step size in round 0; by default 0.01 with data.target, 0.02 for fine-tuning")
               .otherwise(run -> DataSettings.hasTarget(run) ? "0.01" : "0.1"),
           Setting.of(
                   "training.learning-rate-decay",
@@ -252,7 +252,7 @@ public final class Settings {
                   "training.server-learning-rate",
                   ABOVE_ZERO,
                   "0.03",
-                  "Step size of the server; by default 1 unless the optimiser is adam")
+                  "Step size of the server; by default 1 without adam, 0.01 for fine-tuning")
               .otherwise(
                   run ->
                       run.getTraining().getServerOptimiser() == ServerOptimiser.ADAM

@@ -71,7 +71,7 @@ class ContinuationTest {
         "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured pruning.policy=units pruning.target-cost=0.4",
         "model.network=logistic data.target.mean=3 data.target.deviation=2 pruning.policy=none",
         "model.file=src/test/resources/gru.npz model.network=mlp pruning.policy=none",
-        "model.file=../learning/src/test/resources/onnx/nhwc_input.onnx pruning.policy=none"
+        "model.file=../learning/src/test/resources/onnx/nhwc_input.onnx pruning.policy=none training.learning-rate=0.05"
       })
   void twelfthRunIsDefinedLikeTheFirst(String settings) {
     TrainingRun first = first(settings);
@@ -90,6 +90,21 @@ class ContinuationTest {
                     .setModel(first.getModel())
                     .build()))
         .isEmpty();
+  }
+
+  @Test
+  void stepsAreSmallUnlessThereIsMuchToLearn() {
+    assertThat(rates(first("pruning.policy=none"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next(""))).containsExactly(0.02, 0.01);
+    assertThat(rates(next("", "new-class"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next(""))).containsExactly(0.02, 0.01);
+    assertThat(rates(next("training.learning-rate=0.1"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next("pruning.density=0.3"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next("pruning.policy=units"))).containsExactly(0.1, 0.03);
+  }
+
+  private static List<Double> rates(TrainingRun run) {
+    return List.of(run.getTraining().getLearningRate(), run.getTraining().getServerLearningRate());
   }
 
   @Test

@@ -106,6 +106,7 @@ class AdaptationTest {
     RunDraft draft =
         Continuation.settings(
             new RunDraft().set("rounds=40").set("pruning.policy=" + policy), earlier.run, false);
+    draft.set("training.learning-rate=0.1"); // the same steps with and without new units
     TrainingRun run =
         Continuation.network(
                 draft, earlier.run, from, earlier.model.mask(), DataSpec.numbered(10).classes())
