@@ -334,7 +334,22 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
     return values(agent.charAt(0) - 'a' + 1, PARAMETERS);
   }
 
-  /** Values of very different size, so that a sum depends on the order of additions. */
+  /**
+   * The values of one of three updates whose sum depends on the order. Each parameter gets 2^60,
+   * -2^60 and 1, in turn. The 1 survives only if it is added last.
+   *
+   * @param update 0, 1 or 2
+   */
+  public static float[] cancelling(int update, int count) {
+    float[] terms = {0x1p60f, -0x1p60f, 1};
+    float[] values = new float[count];
+    for (int i = 0; i < count; i++) {
+      values[i] = terms[(update + i) % terms.length];
+    }
+    return values;
+  }
+
+  /** Small random values. Their mean hides the order of additions; see {@link #cancelling}. */
   public static float[] values(long seed, int count) {
     Random random = new Random(seed);
     float[] values = new float[count];

@@ -102,7 +102,7 @@ class AggregatorTopologyTest {
   }
 
   @Test
-  void aggregateIsTheWeightedMeanInOffsetOrder() {
+  void aggregateIsTheWeightedMean() {
     start();
     List<TestUpdate> updates =
         List.of(
@@ -144,6 +144,18 @@ class AggregatorTopologyTest {
       float nearest = exact.divide(BigDecimal.valueOf(60), MathContext.DECIMAL128).floatValue();
       assertThat(Math.abs(mean[i] - nearest)).isLessThanOrEqualTo(Math.ulp(nearest));
     }
+  }
+
+  @Test
+  void addsInTheOrderOfOffsets() {
+    start();
+    driver.submit(driver.update(RUN, "c", 0, 20, AggregatorDriver.cancelling(0, PARAMETERS)));
+    driver.submit(driver.update(RUN, "a", 0, 20, AggregatorDriver.cancelling(1, PARAMETERS)));
+    driver.submit(driver.update(RUN, "b", 0, 20, AggregatorDriver.cancelling(2, PARAMETERS)));
+
+    float third = 1f / 3;
+    assertThat(joined(driver.aggregates(), ShardKind.DELTA, PARAMETERS))
+        .containsExactly(third, 0, 0, third, 0, 0, third, 0, 0, third);
   }
 
   @Test

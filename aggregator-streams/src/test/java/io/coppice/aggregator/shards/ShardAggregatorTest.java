@@ -412,9 +412,9 @@ class ShardAggregatorTest {
 
   private List<TestUpdate> round(int round) {
     return List.of(
-        update("c", round, 7, values(1)),
-        update("a", round, 40, values(2)),
-        update("b", round, 1, values(3)));
+        update("c", round, 8, cancelling(0, 8)),
+        update("a", round, 32, cancelling(1, 32)),
+        update("b", round, 1, cancelling(2, 1)));
   }
 
   private TestUpdate update(String agent, int round, long weight, float[] delta) {
@@ -472,6 +472,15 @@ class ShardAggregatorTest {
     aggregator.process(
         new Record<>(
             new byte[0], serdes.closes.serialize("closes", new LedgerEntry(RUN, closed)), 0));
+  }
+
+  /** Values that cancel once they are multiplied by a weight, which must be a power of two. */
+  private static float[] cancelling(int update, int weight) {
+    float[] values = AggregatorDriver.cancelling(update, PARAMETERS);
+    for (int i = 0; i < values.length; i++) {
+      values[i] /= weight;
+    }
+    return values;
   }
 
   private static float[] values(long seed) {
