@@ -128,8 +128,8 @@ def sum_faults(definition: Record, last_round: int) -> Iterator[str]:
     if rate > training["batchSize"] / LEAST_BATCH:
         yield (f"its training.batch is {training['batchSize']}; in a private run it must be at least {LEAST_BATCH}"
                " times training.learning-rate, or the sum could show single samples")
-    shares = definition["data"]["shares"] if training["classWeights"] else [1]
-    if max(shares) > MOST_UNEVEN * min(shares):
+    shares = definition["data"]["shares"] if training["classWeights"] and definition["data"] else []
+    if shares and max(shares) > MOST_UNEVEN * min(shares):
         yield (f"a class is more than {MOST_UNEVEN} times as frequent as another, so the sum could show samples of a"
                " rare one; define it with training.class-weights=false")
     if not 1 <= privacy["range"] / training["learningRate"] <= WIDEST_RANGE:
