@@ -25,6 +25,7 @@ import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Fuzzing;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -63,8 +64,7 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class MutantsTest {
 
-  private static final int MUTANTS = 10_000;
-  private static final long SEED = 20260102;
+  private static final int MUTANTS = 10_000 * Fuzzing.SCALE;
   private static final List<String> AGENTS = List.of("a", "b", "c");
   private static final int ROUNDS = 3;
 
@@ -80,7 +80,7 @@ class MutantsTest {
   private final List<Raw> seen = new ArrayList<>();
   private final Map<Outcome, Integer> outcomes = new EnumMap<>(Outcome.class);
   private final Map<String, Integer> ofNoEffect = new HashMap<>();
-  private final Random random = new Random(SEED);
+  private final Random random = new Random(Fuzzing.SEED);
   private RecordMutator mutator;
   private int openRound;
   private final Set<String> submitted = new HashSet<>();
@@ -100,7 +100,7 @@ class MutantsTest {
               1,
               List.of("a", "b", "c", "other", "Not_a_name"),
               Map.of("a", quiet.keys("a"), "b", quiet.keys("b"), "c", quiet.keys("c")),
-              SEED);
+              Fuzzing.SEED);
       List<AggregateShard> expected = play(quiet, steps, 0);
       List<RoundClosed> rounds = closed();
       assertThat(rounds).hasSize(ROUNDS);

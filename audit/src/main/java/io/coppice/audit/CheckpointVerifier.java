@@ -89,7 +89,8 @@ final class CheckpointVerifier implements AutoCloseable {
             || (shard.getRound() == round && shard.getMaskVersion() > maskVersion)) {
           break;
         }
-        if (shard.getRound() >= firstRound) {
+        // A round before the run's first one is not old, but wrong.
+        if (shard.getRound() >= firstRound || shard.getRound() < run.firstRound()) {
           check(next.get(), shard, round, maskVersion, model);
           positions.add(new Position(next.get(), shard));
           shards++;

@@ -13,6 +13,7 @@ import io.coppice.schemas.RecordMutator.Mutant;
 import io.coppice.schemas.RecordMutator.Raw;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Fuzzing;
 import java.nio.charset.StandardCharsets;
 import java.security.KeyPair;
 import java.time.Duration;
@@ -39,9 +40,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith(SharedRing.class)
 class MutantsTest {
 
-  private static final int WHILE_THE_RUN_WAITS = 9_500;
+  private static final int WHILE_THE_RUN_WAITS = 20_000;
   private static final int WHILE_IT_GOES_ON = 600;
-  private static final int PER_READER = 4_000;
+  private static final int PER_READER = 8_000;
 
   /** Topics in which a follower that starts from a checkpoint reports every invalid record. */
   private static final Set<Topic> FOLLOWED =
@@ -61,7 +62,7 @@ class MutantsTest {
     }
 
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade");
-        Adversary adversary = new Adversary(ring.kafka(), ring.log(run), keys, 20260103)) {
+        Adversary adversary = new Adversary(ring.kafka(), ring.log(run), keys, Fuzzing.SEED)) {
       agent.play(4);
       agent.awaitOthers();
       ring.await(run, "a checkpoint", log -> !log.checkpoints().isEmpty());
@@ -136,6 +137,6 @@ class MutantsTest {
     return raw.key() != null
         && LogKeys.isOfRun(new String(raw.key(), StandardCharsets.UTF_8), run.id())
         && (at.topic().partitioning() == Topic.Partitioning.BY_SHARD
-            || at.partition() == LogKeys.runPartition(run.id(), 2));
+            || at.partition() == LogKeys.runPartition(run.id(), Ring.RUN_PARTITIONS));
   }
 }

@@ -51,7 +51,8 @@ import org.apache.kafka.common.GroupState;
  */
 abstract class Ring implements AutoCloseable {
 
-  static final int SHARD_PARTITIONS = 2;
+  // They differ, so that a mix-up shows.
+  static final int SHARD_PARTITIONS = 3;
   static final int RUN_PARTITIONS = 2;
   static final Sizing SIZING = new Sizing(SHARD_PARTITIONS, RUN_PARTITIONS, Optional.empty());
 

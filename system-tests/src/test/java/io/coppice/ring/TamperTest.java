@@ -150,6 +150,7 @@ class TamperTest {
     Consumer<AggregateShard> bitOfAggregate = a -> flip(a.getValues(), 9);
     Consumer<CheckpointShard> bitOfCheckpoint = c -> flip(c.getValues(), 8);
     Consumer<CheckpointShard> skipped = c -> c.getAggregatePositions().set(1, 1_000_000L);
+    Consumer<CheckpointShard> beforeTheRun = c -> c.setRound(-1);
     Consumer<MaskPublished> objective =
         m -> m.getDecision().setObjectiveAfter(m.getDecision().getObjectiveAfter() * 2);
     Consumer<TrainingRun> rate = run -> run.getTraining().setLearningRate(0.11);
@@ -173,6 +174,7 @@ class TamperTest {
             early,
             "aggregatePositions[1]",
             changeWithDigest(early, skipped)),
+        row("checkpoint before the run", early, "digest", change(early, beforeTheRun)),
         row("definition", definition, "", change(definition, rate)));
   }
 
@@ -217,8 +219,16 @@ class TamperTest {
     LogRecord aggregate = aggregate(ROUND, 5);
     return List.of(
         row("updates of two agents", first, "agentId", log -> log.swap(one, other)),
-        row("shards", one, "shard", log -> log.swap(one, update(ROUND, AGENT, 7))),
-        row("aggregates", aggregate, "shard", log -> log.swap(aggregate, aggregate(ROUND, 9))),
+        row(
+            "shards",
+            one,
+            "shard",
+            log -> log.swap(one, update(ROUND, AGENT, 3 + Ring.SHARD_PARTITIONS))),
+        row(
+            "aggregates",
+            aggregate,
+            "shard",
+            log -> log.swap(aggregate, aggregate(ROUND, 5 + Ring.SHARD_PARTITIONS))),
         row("rounds", closed(ROUND), "round", log -> log.swap(closed(ROUND), closed(ROUND + 1))));
   }
 

@@ -10,6 +10,7 @@ import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Participation;
@@ -18,9 +19,14 @@ import io.coppice.schemas.RecordMutator.Mutant;
 import io.coppice.schemas.RecordMutator.Raw;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Fuzzing;
+import io.coppice.testing.Partners;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.security.KeyPair;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -29,43 +35,70 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
-import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Replaces single records of a real run by hundreds of mutants, while the run's seal is known. The
- * verifier never fails, and reports every mutant that could have an effect.
+ * Replaces single records of a real run by mutants, while the run's seal is known. The verifier
+ * never fails, and reports every mutant that could have an effect.
  */
 @Tag("slow")
 @ExtendWith(SharedRing.class)
 class VerifierMutantsTest {
 
-  private static final int MUTANTS = 400;
-  private static final int PARTS = 4;
+  private static final int MUTANTS = 1_000 * Fuzzing.SCALE;
+  private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
 
   /** Topics that the trained model does not depend on. */
   private static final Set<Topic> NO_EVIDENCE = Set.of(Topic.AGENTS, Topic.METRICS, Topic.REJECTS);
 
-  private static LocalRing ring;
-  private static MemoryEvidence original;
-  private static RunVerifier.Options sealed;
-  private static RunVerifier.Options fromCheckpoint;
-  private static final Map<Topic, List<LogRecord>> records = new EnumMap<>(Topic.class);
-  private static final Map<String, KeyPair> keys = new HashMap<>();
+  private final Map<Topic, List<LogRecord>> records = new EnumMap<>(Topic.class);
+  private final Map<String, KeyPair> keys = new HashMap<>();
+  private final List<String> missed = new ArrayList<>();
+  private LocalRing ring;
+  private RunDefinition run;
+  private MemoryEvidence original;
+  private RunVerifier.Options sealed;
+  private RunVerifier.Options fromCheckpoint;
 
-  @BeforeAll
-  static void train(LocalRing shared) throws Exception {
+  @BeforeEach
+  void open(LocalRing shared) {
     ring = shared;
-    RunDefinition run =
-        ring.define(
-            TestRuns.tiny("mutants", 4, new Participation(2, 2, Definitions.NO_DEADLINE, null))
-                .build());
-    for (String agent : List.of("agent-0", "agent-1")) {
+  }
+
+  @AfterEach
+  void tidyUp() throws InterruptedException {
+    ring.tidyUp();
+  }
+
+  @Test
+  void reportsEveryHarmfulMutantOfAnOpenRun() throws Exception {
+    train(draft("open").build());
+    assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
+  }
+
+  @Test
+  void reportsEveryHarmfulMutantOfAPrivateRun(@TempDir Path memory) throws Exception {
+    Partners partners = new Partners("east", "north", "west");
+    partners.names().forEach(name -> keys.put(name, partners.key(name)));
+    ring.startKeepers(partners, memory);
+    train(ring.makePrivate(draft("private"), partners, AGENTS));
+    assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
+  }
+
+  private static TrainingRun.Builder draft(String id) {
+    return TestRuns.tiny(id, 4, new Participation(3, 3, Definitions.NO_DEADLINE, null));
+  }
+
+  private void train(TrainingRun definition) throws Exception {
+    run = ring.define(definition);
+    for (String agent : AGENTS) {
       keys.put(agent, ring.keys(agent));
       ring.startAgent(run, agent);
     }
@@ -85,23 +118,20 @@ class VerifierMutantsTest {
     assertThat(original.verify(fromCheckpoint).recomputedFrom()).isPositive();
   }
 
-  @Test
-  void reportsEveryMutantUnlessItIsHarmless() {
-    // Not in parallel: all parts share the records, and Avro moves a buffer while it copies it.
-    int reported = IntStream.range(0, PARTS).map(VerifierMutantsTest::part).sum();
-    assertThat(reported).isBetween(MUTANTS / 2, MUTANTS);
-  }
-
-  /** Tries a part of the mutants, and returns how many the verifier reported. */
-  private static int part(int part) {
+  /** Not in parallel: mutants share the records, and Avro moves a buffer while it copies it. */
+  private int reportedMutants() {
     LogSerdes serdes = ring.serdes();
-    Random random = new Random(part);
+    Random random = new Random(Fuzzing.SEED);
     RecordMutator mutator =
         new RecordMutator(
-            serdes, Ring.SHARD_PARTITIONS, List.of("mutants", "agent-0", "other"), keys, part);
+            serdes,
+            Ring.SHARD_PARTITIONS,
+            List.of(run.id(), "agent-0", "other"),
+            keys,
+            Fuzzing.SEED);
     List<Topic> topics = List.copyOf(records.keySet());
     int reported = 0;
-    for (int i = 0; i < MUTANTS / PARTS; i++) {
+    for (int i = 0; i < MUTANTS; i++) {
       List<LogRecord> of = records.get(topics.get(random.nextInt(topics.size())));
       LogRecord record = of.get(random.nextInt(of.size()));
       Raw raw = raw(serdes, record);
@@ -113,17 +143,18 @@ class VerifierMutantsTest {
         reported++;
       }
     }
+    assertThat(missed).as("harmful mutants that verify").isEmpty();
     return reported;
   }
 
-  private static boolean isReported(LogRecord record, Raw raw, Mutant mutant) {
+  private boolean isReported(LogRecord record, Raw raw, Mutant mutant) {
     String what = record.position() + " " + mutant.kind() + " " + mutant.change();
     MemoryEvidence log = original.copy();
     LogRecord inserted = decode(record, mutant.raw());
     replace(log, record, inserted);
     Verification verification;
     try {
-      if (log.find(Optional.of("mutants")).isEmpty()) {
+      if (log.find(Optional.of(run.id())).isEmpty()) {
         return true; // the run no longer exists
       }
       verification = log.verify(sealed);
@@ -138,16 +169,19 @@ class VerifierMutantsTest {
             || NO_EVIDENCE.contains(record.topic())
             || sameContent(record, inserted)
             || isSameDefinitionElsewhere(record, inserted)
-            || isLaterCheckpoint(record);
-    assertThat(harmless).as(what).isTrue();
+            || isMissingCheckpoint(inserted)
+            || hasOnlyOtherPositions(record, inserted);
+    if (!harmless) {
+      missed.add(what);
+    }
     return false;
   }
 
-  private static void neverFailsFromACheckpoint(LogRecord record, Mutant mutant) {
+  private void neverFailsFromACheckpoint(LogRecord record, Mutant mutant) {
     MemoryEvidence log = original.copy();
     replace(log, record, decode(record, mutant.raw()));
     try {
-      if (log.find(Optional.of("mutants")).isPresent()) {
+      if (log.find(Optional.of(run.id())).isPresent()) {
         assertThat(log.verify(fromCheckpoint)).isNotNull();
       }
     } catch (UnusableCheckpointException e) {
@@ -161,9 +195,9 @@ class VerifierMutantsTest {
    * A mutant with changed bytes or another place may still be the same record of the same run and
    * partition.
    */
-  private static boolean sameContent(LogRecord record, LogRecord inserted) {
+  private boolean sameContent(LogRecord record, LogRecord inserted) {
     return inserted.partition() == record.partition()
-        && LogKeys.isOfRun(inserted.key(), "mutants")
+        && LogKeys.isOfRun(inserted.key(), run.id())
         && record.value().equals(inserted.value());
   }
 
@@ -172,15 +206,30 @@ class VerifierMutantsTest {
     return record.topic() == Topic.RUNS && record.value().equals(inserted.value());
   }
 
-  /**
-   * Checkpoints are compacted, so a missing one is no violation. The position of the aggregates may
-   * be too early, and after the last round it may be anything.
-   */
-  private static boolean isLaterCheckpoint(LogRecord record) {
-    return record.value() instanceof CheckpointShard;
+  /** Checkpoints are compacted, so a missing one is no violation. */
+  private boolean isMissingCheckpoint(LogRecord inserted) {
+    return inserted.topic() == Topic.CHECKPOINTS && !isInRun(inserted);
   }
 
-  private static Raw raw(LogSerdes serdes, LogRecord record) {
+  /** A position in the aggregates may be too early. After the last round, it may be anything. */
+  private static boolean hasOnlyOtherPositions(LogRecord record, LogRecord inserted) {
+    return record.value() instanceof CheckpointShard before
+        && inserted.value() instanceof CheckpointShard after
+        && inserted.partition() == record.partition()
+        && after.getDigest().equals(ContentDigest.of(after))
+        && before.equals(
+            CheckpointShard.newBuilder(after)
+                .setAggregatePositions(before.getAggregatePositions())
+                .setDigest(before.getDigest())
+                .build());
+  }
+
+  private boolean isInRun(LogRecord record) {
+    return LogKeys.isOfRun(record.key(), run.id())
+        && record.partition() < original.partitions(record.topic());
+  }
+
+  private Raw raw(LogSerdes serdes, LogRecord record) {
     return new Raw(
         record.topic(),
         record.partition(),
@@ -189,12 +238,12 @@ class VerifierMutantsTest {
   }
 
   @SuppressWarnings("unchecked")
-  private static byte[] serialize(LogSerdes serdes, LogRecord record) {
+  private byte[] serialize(LogSerdes serdes, LogRecord record) {
     return ((RecordSerde<SpecificRecord>) serdes.of(record.topic()))
         .serialize(ring.cluster().name(record.topic()), record.value());
   }
 
-  private static LogRecord decode(LogRecord place, Raw raw) {
+  private LogRecord decode(LogRecord place, Raw raw) {
     SpecificRecord value = null;
     String fault = null;
     try {
@@ -214,10 +263,9 @@ class VerifierMutantsTest {
         null);
   }
 
-  private static void replace(MemoryEvidence log, LogRecord record, LogRecord inserted) {
+  private void replace(MemoryEvidence log, LogRecord record, LogRecord inserted) {
     log.remove(record);
-    if (LogKeys.isOfRun(inserted.key(), "mutants")
-        && inserted.partition() < log.partitions(record.topic())) {
+    if (isInRun(inserted)) {
       log.put(inserted);
     }
   }

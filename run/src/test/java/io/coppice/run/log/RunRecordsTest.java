@@ -33,6 +33,7 @@ import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Fuzzing;
 import io.coppice.testing.RandomRecords;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -47,7 +48,7 @@ import org.junit.jupiter.api.Test;
 
 class RunRecordsTest {
 
-  private static final int MUTANTS = 10_000;
+  private static final int MUTANTS = 10_000 * Fuzzing.SCALE;
   private static final int PARTITIONS = 1;
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
@@ -241,7 +242,7 @@ class RunRecordsTest {
     assertThat(ignored).isEmpty();
 
     RecordMutator mutator =
-        new RecordMutator(serdes, 4, List.of("other", "agent-1"), Map.of(), 20260101);
+        new RecordMutator(serdes, 4, List.of("other", "agent-1"), Map.of(), Fuzzing.SEED);
     Map<String, Integer> harmless = new TreeMap<>();
     for (int i = 0; i < MUTANTS; i++) {
       Raw original = genuine.get(i % genuine.size());

@@ -1,0 +1,12 @@
+package io.coppice.testing;
+
+/** Seed and size of the tests that mutate records. The nightly workflow changes both. */
+public final class Fuzzing {
+
+  public static final long SEED = Long.getLong("coppice.fuzz.seed", 20260102);
+
+  /** Factor on the number of mutants. */
+  public static final int SCALE = Integer.getInteger("coppice.fuzz.scale", 1);
+
+  private Fuzzing() {}
+}
