@@ -12,7 +12,6 @@ import io.coppice.run.log.Log;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
-import io.coppice.testing.ClassArchive;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.ByteBuffer;
@@ -24,19 +23,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the demo as a process and kills it. Restarted, it resumes with the same keys. */
 @Tag("slow")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
-@Order(1) // it writes the archive of classes
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DemoProcessTest {
 
   private static final int ROUNDS = 9;
@@ -44,7 +38,6 @@ class DemoProcessTest {
   @TempDir private Path temporary;
 
   @Test
-  @Order(1)
   void killedDemoResumesIfItHasItsKeys() throws Exception {
     Path data = SmallMnist.write(temporary.resolve("data"), 300, 100);
     Path directory = temporary.resolve("run");
@@ -56,7 +49,6 @@ class DemoProcessTest {
     JavaProcess killed = Programs.coppice(temporary, call).start();
     killed.awaitLine("round 2 of 8: ");
     killed.kill();
-    ClassArchive.write(temporary); // a demo has the classes of all programs
     assertThat(report).doesNotExist();
 
     Path key = directory.resolve("keys").resolve("agent-1.pem");
@@ -103,6 +95,29 @@ class DemoProcessTest {
     assertThat(output.subList(end, output.size()))
         .anyMatch(line -> line.startsWith("Resuming run demo-"))
         .endsWith("code 0");
+  }
+
+  /**
+   * The other rings compute in plain loops. So does the audit here, like one on another machine.
+   */
+  @Test
+  void ringLearnsWithTheVectorKernels() throws Exception {
+    Path data = SmallMnist.write(temporary.resolve("data"), 3000, 500);
+    Path directory = temporary.resolve("run");
+    Path report = temporary.resolve("report.json");
+    List<String> call = new ArrayList<>(List.of("demo", "--data", data.toString()));
+    call.addAll(List.of("--dir", directory.toString(), "--report", report.toString()));
+    call.addAll(List.of("--agents", "3", "--rounds", "20", "--partition", "iid"));
+    List<String> vectors = List.of("--add-modules=jdk.incubator.vector", "-XX:TieredStopAtLevel=4");
+    try (JavaProcess demo = Programs.coppice(temporary, call).jvm(vectors).start()) {
+      assertThat(demo.awaitExit()).as(demo.output()).isZero();
+    }
+
+    assertThat(directory.resolve("coppice.log")).content().contains("Kernels: Vector API");
+    JsonNode end = new ObjectMapper().readTree(report.toFile()).get("final");
+    assertThat(end.get("accuracy").asDouble()).isGreaterThan(0.9);
+    CommandRun audit = CommandRun.of("audit", "verify", "--dir", directory.toString());
+    assertThat(audit.exitCode()).as(audit.toString()).isZero();
   }
 
   /** A shell script that runs with its own file system in this directory, {@code $0}. */

@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
@@ -134,6 +135,21 @@ class DiskTamperTest {
     values.duplicate().get(bytes);
     bytes[bytes.length / 2] ^= 1;
     return ByteBuffer.wrap(bytes);
+  }
+
+  /** The control: the other tests find their change, not a trace of the rewriting. */
+  @Test
+  void rewrittenButUnchangedLogVerifies() throws Exception {
+    for (Topic topic : List.of(Topic.UPDATES, Topic.AGGREGATES, Topic.CHECKPOINTS)) {
+      for (int p = 0; p < Ring.SHARD_PARTITIONS; p++) {
+        surgeon.copy(topic, p);
+      }
+    }
+    surgeon.copy(Topic.ROUNDS, closed(0).partition());
+    Verification verification = verify();
+    assertThat(verification.violation()).isEmpty();
+    assertThat(verification.finished()).isTrue();
+    assertThat(verification.lastRound()).isEqualTo(ROUNDS - 1);
   }
 
   @Test

@@ -19,7 +19,6 @@ import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Consent;
-import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;
@@ -60,7 +59,7 @@ final class LocalRing extends Ring {
   private final Dataset train;
   private final Dataset test;
   private final Path streams;
-  private EmbeddedCluster embedded;
+  private final EmbeddedCluster embedded;
   private AggregatorService aggregator;
   private PruningService pruning;
 
@@ -83,20 +82,11 @@ final class LocalRing extends Ring {
 
   private LocalRing(Dataset train, Dataset test, Path streams, EmbeddedCluster embedded)
       throws InterruptedException {
-    this(train, test, streams, embedded.config());
     this.embedded = embedded;
-  }
-
-  /**
-   * @param streams the aggregator's state directory
-   * @param cluster broker and registry, which the test starts and stops
-   */
-  LocalRing(Dataset train, Dataset test, Path streams, ClusterConfig cluster)
-      throws InterruptedException {
     this.train = train;
     this.test = test;
     this.streams = streams;
-    this.kafka = Log.of(cluster);
+    this.kafka = Log.of(embedded.config());
     startAggregator();
     startPruning();
   }
@@ -317,8 +307,6 @@ final class LocalRing extends Ring {
 
     pruning.close();
     aggregator.close();
-    if (embedded != null) {
-      embedded.close();
-    }
+    embedded.close();
   }
 }

@@ -89,6 +89,11 @@ final class LogSurgeon {
     rewrite(from.topic(), from.partition(), from.offset(), (offset, value) -> value);
   }
 
+  /** Writes all batches of a partition again without a change. */
+  void copy(Topic topic, int partition) {
+    rewrite(topic, partition, Long.MAX_VALUE, (offset, value) -> value);
+  }
+
   /**
    * Flips a bit in the batch of a record, but keeps the checksum.
    *

@@ -14,7 +14,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.testing.Await;
-import io.coppice.testing.ClassArchive;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Partners;
@@ -77,7 +76,6 @@ class ProcessFaultsTest {
 
   @AfterEach
   void recover() throws Exception {
-    ClassArchive.write(directory); // by now, every kind of program has done its work
     ring.recover();
   }
 
@@ -116,16 +114,37 @@ class ProcessFaultsTest {
     return line;
   }
 
-  /** Everybody waits until it is back, and continues. */
+  /** Everybody waits until they are back, and continues. */
   @Test
-  void onlyBrokerIsKilledAndReturns() throws Exception {
-    RunDefinition run = define("only-broker", 3, ALL_THREE);
-    JavaProcess broker = ring.brokers().processes().getFirst();
+  void allBrokersAreKilledAndReturn() throws Exception {
+    RunDefinition run = define("no-broker", 3, ALL_THREE);
+    List<JavaProcess> brokers = ring.brokers().processes();
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       agent.play(1); // the next round is open, and all agents train
-      broker.kill();
+      brokers.forEach(JavaProcess::kill);
       Await.pause(Duration.ofSeconds(3)); // long enough for everybody to notice
-      broker.start();
+      brokers.forEach(JavaProcess::start);
+      assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 3);
+    }
+  }
+
+  @Test
+  void leadingBrokerIsKilledAndTheNextOneIsRestarted() throws Exception {
+    Brokers brokers = ring.brokers();
+    RunDefinition run = define("replicated", 5, ALL_THREE);
+    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+      agent.play(1);
+      agent.awaitOthers();
+      JavaProcess killed = brokers.leaderOf(run);
+      killed.kill();
+      agent.play(2);
+      assertThat(brokers.leaderOf(run)).isNotSameAs(killed);
+
+      killed.start();
+      brokers.awaitInStep();
+      agent.awaitOthers();
+      restart(brokers.leaderOf(run));
+
       assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 3);
     }
   }

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * A ring whose broker, aggregators, pruning services and agents are processes. A test can kill,
+ * A ring whose brokers, aggregators, pruning services and agents are processes. A test can kill,
  * freeze, disconnect or restart each of them while a run continues. Only the schema registry is in
  * the test's process.
  */
@@ -61,14 +61,14 @@ final class ProcessRing extends Ring {
   private final Log kafka;
 
   /**
-   * Starts a broker, two aggregators, two pruning services, and two agents that take part in every
-   * run. Waits until the services share the work.
+   * Starts three brokers, two aggregators, two pruning services, and two agents that take part in
+   * every run. Waits until the services share the work.
    */
   ProcessRing(Path directory) throws Exception {
     this.directory = directory;
     this.data =
         SmallMnist.write(directory.resolve("data"), TRAINING_IMAGES, TEST_IMAGES).toAbsolutePath();
-    this.brokers = new Brokers(directory, 1, List.of(VICTIM, PRUNING, KEEPER));
+    this.brokers = new Brokers(directory, 3, List.of(VICTIM, PRUNING, KEEPER));
     all.addAll(brokers.processes());
     try {
       this.kafka = Log.of(brokers.start());

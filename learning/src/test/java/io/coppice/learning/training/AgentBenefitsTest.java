@@ -110,7 +110,7 @@ class AgentBenefitsTest {
     Path digits = Path.of("..", "data", "mnist");
     Dataset train = Datasets.open(digits, Split.TRAIN);
     Dataset test = Datasets.open(digits, Split.TEST).subset(IntStream.range(0, 500).toArray());
-    IntStream.rangeClosed(1, Integer.getInteger("coppice.seeds", 1))
+    IntStream.rangeClosed(1, Integer.getInteger("coppice.seeds", 2))
         .parallel()
         .forEach(
             seed -> {

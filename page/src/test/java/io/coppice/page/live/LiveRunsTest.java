@@ -52,7 +52,7 @@ import org.junit.jupiter.api.Test;
 class LiveRunsTest {
 
   private static final int AGENTS = 1_000;
-  private static final int ROUNDS = 250;
+  private static final int ROUNDS = 1_000;
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   private final Partners partners = new Partners("east", "north", "west");
@@ -236,11 +236,11 @@ class LiveRunsTest {
       open();
     }
     mask = null;
-    assertThat(usedBytes() - empty).as("bytes of the state").isLessThan(7_000_000);
+    assertThat(usedBytes() - empty).as("bytes of the state").isLessThan(10_000_000);
     assertThat(view.agents()).hasSize(AGENTS);
     assertThat(view.rounds().get(ROUNDS - 1).bytesUp()).isEqualTo(AGENTS * 100L);
     JsonNode whole = changes("");
-    assertThat(compressed(whole)).as("bytes of the first message").isLessThan(50_000);
+    assertThat(compressed(whole)).as("bytes of the first message").isLessThan(200_000);
 
     String known = whole.get("version").asText();
     report(17);
