@@ -2,10 +2,11 @@ package io.coppice.console;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.coppice.learning.training.LocalUpdate;
+import io.coppice.testing.Tools;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -153,6 +154,14 @@ class LauncherTest {
     assertThat(clone.resolve(".mvn/jdk")).isEmptyDirectory();
   }
 
+  /** After a rename, the launcher would silently stop writing its archive of classes. */
+  @Test
+  void looksForTheClassOfATrainedUpdate() {
+    assertThat(Path.of("..", "coppice"))
+        .content()
+        .contains("grep " + LocalUpdate.class.getName().replace('.', '/') + " ");
+  }
+
   @Test
   void downloadsOnceAndOnlyWithConsent() throws Exception {
     for (String script : List.of("coppice", "mvnw")) {
@@ -170,7 +179,7 @@ class LauncherTest {
 
   @Test
   void asksInATerminal() throws Exception {
-    assumeTrue(run("script --version").output.contains("util-linux"));
+    Tools.need(run("script --version").output.contains("util-linux"), "script of util-linux");
     String terminal = " | script -qec \"'my clone/coppice'\" /dev/null";
     assertThat(run("echo" + terminal).output).contains("Download Eclipse Temurin 99.0.1+7");
     assertThat(requests).isEmpty();

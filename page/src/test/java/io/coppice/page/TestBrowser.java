@@ -1,18 +1,17 @@
 package io.coppice.page;
 
-import static org.assertj.core.api.Assertions.fail;
-import static org.junit.jupiter.api.Assumptions.abort;
-
 import com.microsoft.playwright.Browser;
 import com.microsoft.playwright.BrowserType;
 import com.microsoft.playwright.Playwright;
 import com.microsoft.playwright.assertions.PlaywrightAssertions;
 import io.coppice.testing.Await;
+import io.coppice.testing.Tools;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -54,16 +53,13 @@ final class TestBrowser implements AutoCloseable {
   }
 
   private static Path find(String what, List<String> names) {
-    return Stream.of(System.getenv("PATH").split(File.pathSeparator))
-        .flatMap(directory -> names.stream().map(name -> Path.of(directory, name)))
-        .filter(Files::isExecutable)
-        .findFirst()
-        .orElseGet(() -> missing(what));
-  }
-
-  private static Path missing(String what) {
-    String sentence = "The tests of the page need " + what + " on the PATH.";
-    return Boolean.parseBoolean(System.getenv("CI")) ? fail(sentence) : abort(sentence);
+    Optional<Path> found =
+        Stream.of(System.getenv("PATH").split(File.pathSeparator))
+            .flatMap(directory -> names.stream().map(name -> Path.of(directory, name)))
+            .filter(Files::isExecutable)
+            .findFirst();
+    Tools.need(found.isPresent(), what + " on the PATH");
+    return found.orElseThrow();
   }
 
   @Override

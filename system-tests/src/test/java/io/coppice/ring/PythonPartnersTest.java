@@ -2,7 +2,6 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
-import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.coppice.console.CommandRun;
 import io.coppice.console.join.PartnerHome;
@@ -28,6 +27,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.WholeFile;
 import io.coppice.testing.JavaProcess;
+import io.coppice.testing.Tools;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -77,9 +77,7 @@ class PythonPartnersTest {
 
   @BeforeAll
   static void needPackage() {
-    if (!Files.isExecutable(PYTHON)) {
-      abort("This test needs the Python package: run python/install.");
-    }
+    Tools.need(Files.isExecutable(PYTHON), "the Python package: run python/install");
   }
 
   @BeforeEach

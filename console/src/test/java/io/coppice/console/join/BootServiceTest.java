@@ -2,8 +2,8 @@ package io.coppice.console.join;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.coppice.testing.Tools;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ class BootServiceTest {
   void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
     String unit = new BootService(home, false).text();
     assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
-    assumeTrue(Files.exists(Path.of("/usr/bin/systemd-analyze")));
+    Tools.need(Files.exists(Path.of("/usr/bin/systemd-analyze")), "systemd-analyze");
     Path file = Files.writeString(directory.resolve("coppice.service"), unit);
     Process check =
         new ProcessBuilder("systemd-analyze", "verify", file.toString())

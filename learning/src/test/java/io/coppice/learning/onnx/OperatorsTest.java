@@ -42,7 +42,9 @@ class OperatorsTest {
 
   @Test
   void everyOperatorMatchesOrIsRejected() throws IOException {
-    assumeTrue(Files.isDirectory(DATA), "needs Debian's package libonnx-testdata");
+    String need = "needs Debian's package libonnx-testdata";
+    assumeTrue(Files.isDirectory(DATA) || Boolean.parseBoolean(System.getenv("CI")), need);
+    assertThat(DATA).as(need).isDirectory();
     Map<String, Outcomes> byOperator = new TreeMap<>();
     for (Path test : tests()) {
       ModelProto model = ModelProto.parseFrom(Files.readAllBytes(test.resolve("model.onnx")));
