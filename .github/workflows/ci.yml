@@ -5,6 +5,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      properties:
+        description: More options for Maven
+        type: string
+        default: ""
 permissions:
   contents: read
 concurrency:
@@ -13,7 +18,7 @@ concurrency:
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     # .ci/run installs Debian's packages as root. Tests kill processes, and only an init removes their remains.
     container:
       image: debian:12
@@ -22,6 +27,7 @@ jobs:
       COPPICE_DOWNLOAD_JDK: "yes" # as for people without a JDK
       DEBIAN_FRONTEND: noninteractive
       LANG: C.UTF-8
+      MAVEN_ARGS: --batch-mode --no-transfer-progress ${{ inputs.properties }}
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends binutils ca-certificates curl fontconfig git procps
       - uses: actions/checkout@v5
