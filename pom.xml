@@ -86,16 +86,12 @@
     <tests.leave-out>slow</tests.leave-out>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
-    <!-- Java collects the whole heap each time that one of its parts has to grow. Only Linux knows the option for huge pages. -->
-    <test.jvm.memory>-Xms1g -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off</test.jvm.memory>
     <!-- Classes of system tests that run at once. The fast ones mostly wait; the slow ones keep two cores busy. -->
     <test.classes>6</test.classes>
-    <!-- Otherwise, the order of files decides, and the longest class may come last and run alone. -->
-    <surefire.runOrder>reversealphabetical</surefire.runOrder>
-    <!-- Most tests are too short for Java's optimising compiler. -->
-    <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
+    <!-- Most tests are too short for Java's optimising compiler. Without it, the code cache would shrink to 48 MB. -->
+    <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
     <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic. -->
-    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/console/compiler-directives.json"</test.jvm.arithmetic>
+    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/console/compiler-directives.json"</test.jvm.arithmetic>
   </properties>
 
   <dependencyManagement>
@@ -527,8 +523,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.6</version>
         <configuration>
-          <!-- Every JVM would check the same libraries' bytecode again. -->
-          <argLine>${test.jvm.args} ${test.jvm.memory} -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote ${test.jvm.compiler}</argLine>
+          <argLine>${test.jvm.args} ${test.jvm.compiler}</argLine>
           <groups>${tests.run}</groups>
           <excludedGroups>${tests.leave-out}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>

@@ -13,8 +13,8 @@
   <description>Pure computation, no Kafka: parameters, masks, networks, training, pruning decisions, data.</description>
 
   <properties>
-    <!-- The Vector API needs the optimising compiler. Other code gets it later than usual, as in docker/image/start. -->
-    <test.jvm.compiler>${test.jvm.arithmetic} -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=400000 -XX:CompileCommand=quiet "-XX:CompileCommand=CompileThresholdScaling,io.coppice.learning.kernels.*::*,0.02"</test.jvm.compiler>
+    <!-- The Vector API needs the optimising compiler. -->
+    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
   </properties>
 
   <dependencies>

@@ -1,6 +1,5 @@
 """Runs a partner's script for a test, and ends with the test. It never sends its update of round HELD_ROUND."""
 
-import gc
 import os
 import pathlib
 import runpy
@@ -27,11 +26,8 @@ def held(log, run, key, statement, *update):
 
 threading.Thread(target=end_with_the_test, daemon=True).start()
 if "import torch" in pathlib.Path(sys.argv[1]).read_text():  # it takes seconds
-    gc.disable()  # the import makes many objects, and no garbage
     import torch
 
-    gc.freeze()
-    gc.enable()
     torch.set_num_threads(1)  # several partners share the machine
     torch.manual_seed(1)  # for the initial weights
 submit, coppice.work.submit = coppice.work.submit, held

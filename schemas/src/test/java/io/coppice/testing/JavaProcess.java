@@ -26,9 +26,6 @@ public final class JavaProcess implements AutoCloseable {
           "-XX:TieredStopAtLevel=1",
           "-XX:+UseSerialGC",
           "-XX:-UsePerfData",
-          "-XX:MetaspaceSize=128m",
-          "-XX:+UnlockDiagnosticVMOptions",
-          "-XX:-BytecodeVerificationRemote",
           "-Dorg.bytedeco.javacpp.maxbytes=0",
           "-Dorg.bytedeco.javacpp.maxphysicalbytes=0");
 
@@ -102,22 +99,17 @@ public final class JavaProcess implements AutoCloseable {
 
   /** The same program, for tests that read its output as a stream. */
   public ProcessBuilder builder() {
-    List<String> command = new ArrayList<>(jvmArguments);
-    command.add("-Xmx" + heapMegabytes + "m");
-    command.addAll(ClassArchive.options(main, jvmArguments, output.getParent()));
-    command.addAll(List.of(Leash.class.getName(), main.getName()));
-    command.addAll(arguments);
-    ProcessBuilder builder = java(command);
-    builder.environment().putAll(environment);
-    return builder;
-  }
-
-  static ProcessBuilder java(List<String> arguments) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(JVM);
+    command.addAll(jvmArguments);
+    command.add("-Xmx" + heapMegabytes + "m");
+    command.addAll(List.of("-cp", System.getProperty("java.class.path")));
+    command.addAll(List.of(Leash.class.getName(), main.getName()));
     command.addAll(arguments);
-    return new ProcessBuilder(command);
+    ProcessBuilder builder = new ProcessBuilder(command);
+    builder.environment().putAll(environment);
+    return builder;
   }
 
   public boolean isAlive() {

@@ -32,7 +32,6 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,7 +40,6 @@ import org.junit.jupiter.api.io.TempDir;
  * Reads the log of a small demo with every command. Most share a broker, which takes long to start.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
-@Order(1) // it is long
 class DemoLogTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();

@@ -18,9 +18,7 @@ import java.util.Map;
 final class Machine implements AutoCloseable {
 
   /** Tests are too short for Java's optimising compiler, and for an archive of classes. */
-  private static final String JAVA_OPTIONS =
-      "-XX:TieredStopAtLevel=1 -XX:-AutoCreateSharedArchive"
-          + " -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote";
+  private static final String JAVA_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:-AutoCreateSharedArchive";
 
   private final Path directory;
   private final Path coppice;

@@ -36,7 +36,6 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,7 +45,6 @@ import org.junit.jupiter.api.io.TempDir;
  * runs. {@link TwelveMonthsTest} has a whole run with PruneFL.
  */
 @ExtendWith(SharedRing.class)
-@Order(1) // it is long
 class PrivateRunTest {
 
   private static LocalRing ring;

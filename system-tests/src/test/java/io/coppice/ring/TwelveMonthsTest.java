@@ -23,7 +23,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -32,7 +31,6 @@ import org.junit.jupiter.api.Test;
  * only way out is a proxy.
  */
 @Tag("slow")
-@Order(Integer.MAX_VALUE) // it is long, and one thread takes the classes from the end
 class TwelveMonthsTest extends CoalitionStory {
 
   private TestProxy proxy;
