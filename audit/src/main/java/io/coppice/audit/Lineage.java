@@ -3,7 +3,6 @@ package io.coppice.audit;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
@@ -53,7 +52,7 @@ public final class Lineage {
    */
   static Optional<String> verify(EvidenceSource source, RunDefinition run, int threads)
       throws InterruptedException {
-    EarlierRound from = Continuation.from(run).orElse(null);
+    EarlierRound from = run.continuesFrom().orElse(null);
     if (from == null) {
       return Optional.empty();
     }

@@ -7,11 +7,10 @@ import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.Decision;
-import io.coppice.run.policy.InitialMask;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskOrigin;
@@ -125,7 +124,7 @@ final class MaskVerifier implements AutoCloseable {
    * @throws Violation if the decision differs
    */
   void verifyDecision(FoldedRound round) {
-    Decision decision = decider.decide(RoundOutcome.of(run, run.cost(published), round));
+    Decision decision = decider.decide(round.outcome(run, run.cost(published)));
     compare(decision.mask(), "policy " + policy.name() + " chooses after round " + round.round());
     DecisionFigures.differences(published, round.mask(), decision)
         .forEach(

@@ -3,7 +3,7 @@ package io.coppice.audit;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;

@@ -2,11 +2,11 @@ package io.coppice.benchmarks;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.privacy.Blinder;
-import io.coppice.run.privacy.LocalPartners;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.privacy.Unblinder;
 import io.coppice.schemas.Blinding;

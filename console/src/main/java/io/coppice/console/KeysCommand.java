@@ -1,6 +1,6 @@
 package io.coppice.console;
 
-import io.coppice.run.privacy.LocalPartners;
+import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;

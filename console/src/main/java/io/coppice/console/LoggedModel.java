@@ -8,9 +8,9 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberAnswers;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.RunModel;
-import io.coppice.run.privacy.Protection;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Protection;
 import java.util.Optional;
 
 /** Reads a model from a log. */

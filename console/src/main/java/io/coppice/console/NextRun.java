@@ -52,7 +52,8 @@ final class NextRun {
    */
   NextRun(Log log, String from, Optional<String> id) throws InterruptedException {
     all = RunView.of(log, log.runs());
-    Optional<EarlierRound> taken = id.flatMap(_ -> log.find(id)).flatMap(Continuation::from);
+    Optional<EarlierRound> taken =
+        id.flatMap(_ -> log.find(id)).flatMap(RunDefinition::continuesFrom);
     RunView view = Continuation.find(from, all, taken.map(EarlierRound::getRun));
     earlier = view.run();
     if (view.isArchived() && taken.isEmpty()) {

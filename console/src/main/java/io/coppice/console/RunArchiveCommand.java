@@ -108,7 +108,7 @@ final class RunArchiveCommand extends Subcommand {
     Continuation.newest(all).ifPresent(view -> ids.add(view.run().id()));
     all.stream()
         .filter(view -> view.finished().isEmpty())
-        .forEach(view -> Continuation.from(view.run()).ifPresent(from -> ids.add(from.getRun())));
+        .forEach(view -> view.run().continuesFrom().ifPresent(from -> ids.add(from.getRun())));
     return ids;
   }
 

@@ -2,10 +2,10 @@ package io.coppice.console;
 
 import io.coppice.console.LogOption.OpenLog;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Consent;
-import io.coppice.run.privacy.Protection;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.view.Protection;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;

@@ -12,11 +12,11 @@ import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.Protection;
 import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Protection;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Failures;
@@ -131,7 +131,7 @@ final class RunStartCommand extends Subcommand {
     var weights = next == null ? draft.weights(run) : next.addWeights(run);
     notes.forEach(out::println);
     DataDefaults.explain(choices, draft, out);
-    if (RecordPrivacy.isIn(run)) {
+    if (RunDefinition.hasNoise(run)) {
       tellOfNoise(RunDefinition.of(run, 0), next);
     }
     if (dryRun) {

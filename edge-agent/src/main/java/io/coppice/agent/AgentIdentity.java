@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.LogKeys;
 import java.nio.ByteBuffer;
 import java.util.Optional;

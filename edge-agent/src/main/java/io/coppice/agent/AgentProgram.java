@@ -5,7 +5,7 @@ import io.coppice.learning.data.Outline;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.keys.TrustedKeysFile;

@@ -3,7 +3,7 @@ package io.coppice.agent;
 import io.coppice.audit.Owner;
 import io.coppice.learning.data.Outline;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.TrainingRun;

@@ -8,7 +8,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Outline;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Agreements;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;

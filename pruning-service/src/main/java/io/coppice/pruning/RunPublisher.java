@@ -9,15 +9,14 @@ import io.coppice.run.log.Log;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialMask;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.Decision;
-import io.coppice.run.policy.InitialMask;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
@@ -202,7 +201,7 @@ final class RunPublisher extends RunWorker {
             ? run.cost(published)
             : measured.map(RunDefinition::cost).orElseGet(run::cost);
     long start = System.nanoTime();
-    Decision decision = decider.decide(RoundOutcome.of(run, cost, round));
+    Decision decision = decider.decide(round.outcome(run, cost));
     metrics.decided(run.id(), System.nanoTime() - start);
     return published != null
         ? null

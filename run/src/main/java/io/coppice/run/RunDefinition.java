@@ -15,14 +15,15 @@ import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.learning.training.InitialPruner;
-import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -174,7 +175,17 @@ public record RunDefinition(
 
   /** Whether noise protects single records: differential privacy. */
   public boolean hasNoise() {
-    return RecordPrivacy.isIn(definition);
+    return hasNoise(definition);
+  }
+
+  /** Whether a definition has {@code privacy.epsilon}. */
+  public static boolean hasNoise(TrainingRun run) {
+    return run.getPrivacy() != null && run.getPrivacy().getEpsilon() != null;
+  }
+
+  /** The round of another run that this one continues from, if any. */
+  public Optional<EarlierRound> continuesFrom() {
+    return Optional.ofNullable(definition.getModel()).map(ModelDefinition::getFrom);
   }
 
   /** The partners that unblind a private run, in ascending order; none in an open run. */

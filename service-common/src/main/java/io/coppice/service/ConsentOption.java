@@ -1,6 +1,6 @@
 package io.coppice.service;
 
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.user.UserError;
 import picocli.CommandLine.Option;
 

@@ -13,7 +13,7 @@ import io.coppice.agent.EdgeAgent.Phase;
 import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;

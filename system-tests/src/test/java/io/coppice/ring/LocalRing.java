@@ -18,7 +18,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;

@@ -16,7 +16,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.model.RunModel;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;

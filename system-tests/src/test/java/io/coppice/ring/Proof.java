@@ -368,10 +368,8 @@ final class Proof {
             .map(c -> submissions.get(c.getSubmissionDigest()).getProbe())
             .filter(Objects::nonNull)
             .toList();
-    return RoundOutcome.of(
-        run,
-        run.cost(published),
-        new FoldedRound(round, mask, before, parameters, delta, upload, probes, null, null));
+    return new FoldedRound(round, mask, before, parameters, delta, upload, probes, null, null)
+        .outcome(run, run.cost(published));
   }
 
   private Mask proposed(RoundClosed round) {

@@ -1,13 +1,13 @@
 package io.coppice.aggregator.rounds;
 
-import static io.coppice.aggregator.UnusableRecordException.unusable;
+import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.toMap;
 
-import io.coppice.aggregator.InputRecords;
-import io.coppice.aggregator.UnusableRecordException;
 import io.coppice.aggregator.observe.RoundMeters;
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.records.InputRecords;
+import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
 import io.coppice.aggregator.state.EarlyJoin;
 import io.coppice.run.Fault;

@@ -1,12 +1,12 @@
 package io.coppice.aggregator.rounds;
 
-import static io.coppice.aggregator.UnusableRecordException.throwIf;
-import static io.coppice.aggregator.UnusableRecordException.unusable;
+import static io.coppice.aggregator.records.UnusableRecordException.throwIf;
+import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static io.coppice.run.Fault.fault;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
-import io.coppice.aggregator.UnusableRecordException;
+import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.rounds.RunStore.Table;
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;

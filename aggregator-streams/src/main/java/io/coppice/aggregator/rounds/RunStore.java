@@ -1,6 +1,6 @@
 package io.coppice.aggregator.rounds;
 
-import io.coppice.aggregator.StateCodec;
+import io.coppice.aggregator.records.StateCodec;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedRecords;

@@ -1,7 +1,7 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.run.ShardSum;
-import io.coppice.run.ShardValues;
+import io.coppice.run.ledger.ShardSum;
+import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.RoundClosed;
 import java.util.ArrayList;
 import java.util.HashSet;

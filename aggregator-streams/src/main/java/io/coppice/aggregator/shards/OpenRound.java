@@ -1,7 +1,7 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.run.ShardValues;
 import io.coppice.run.ledger.PartitionShards;
+import io.coppice.run.ledger.ShardValues;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;

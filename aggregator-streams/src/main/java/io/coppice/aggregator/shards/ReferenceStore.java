@@ -1,6 +1,6 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.aggregator.StateCodec;
+import io.coppice.aggregator.records.StateCodec;
 import io.coppice.aggregator.state.Reference;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;

@@ -1,20 +1,20 @@
 package io.coppice.aggregator.shards;
 
-import static io.coppice.aggregator.UnusableRecordException.unusable;
+import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.aggregator.InputRecords;
-import io.coppice.aggregator.UnusableRecordException;
 import io.coppice.aggregator.observe.ShardMeters;
 import io.coppice.aggregator.observe.ShardMeters.Cause;
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.aggregator.records.InputRecords;
+import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.state.Reference;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
-import io.coppice.run.ShardValues;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.PartitionShards;
+import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.AggregateShard;

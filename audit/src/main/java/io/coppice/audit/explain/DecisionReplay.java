@@ -56,7 +56,7 @@ final class DecisionReplay {
   private void folded(FoldedRound folded) {
     boolean wanted = folded.round() == round || decider.remembers();
     if (wanted && run.decisions().contains(folded.round())) {
-      outcome = RoundOutcome.of(run, read.nextMask().map(run::cost).orElseGet(run::cost), folded);
+      outcome = folded.outcome(run, read.nextMask().map(run::cost).orElseGet(run::cost));
       decision = decider.decide(outcome);
     }
   }

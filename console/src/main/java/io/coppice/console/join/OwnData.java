@@ -9,7 +9,7 @@ import io.coppice.learning.data.Outline;
 import io.coppice.learning.data.Split;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.Figures;
 import java.io.File;

@@ -1,7 +1,6 @@
 package io.coppice.console.join;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
@@ -241,8 +240,7 @@ public final class Questions {
             .toList();
     return runs.stream()
         .filter(
-            run ->
-                Continuation.from(run).filter(from -> strange.contains(from.getRun())).isPresent())
+            run -> run.continuesFrom().filter(from -> strange.contains(from.getRun())).isPresent())
         .toList();
   }
 

@@ -10,7 +10,6 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.NumberAnswers;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.RunModel;
@@ -154,7 +153,7 @@ final class Worth {
     int steps = run.hasNoise() ? 5 : run.definition().getTraining().getLocalSteps();
     int batch = run.hasNoise() ? 20 : run.definition().getTraining().getBatchSize();
     float[] model =
-        Continuation.from(run).isPresent() ? run.initialParameters() : InitialModel.of(log, run);
+        run.continuesFrom().isPresent() ? run.initialParameters() : InitialModel.of(log, run);
     Mask all = Mask.full(run.layout());
     int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / steps);
     Dataset usable = Anonymity.withoutWildValues(train);

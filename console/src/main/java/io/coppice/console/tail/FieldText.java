@@ -3,8 +3,8 @@ package io.coppice.console.tail;
 import static io.coppice.run.user.Figures.bytes;
 import static io.coppice.run.user.Figures.count;
 
-import io.coppice.run.ShardValues;
 import io.coppice.run.draft.SettingsText;
+import io.coppice.run.ledger.ShardValues;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;

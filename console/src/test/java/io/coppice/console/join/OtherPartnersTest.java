@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.audit.Owner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Agreements;
-import io.coppice.run.privacy.Consent;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;

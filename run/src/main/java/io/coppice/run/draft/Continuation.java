@@ -12,7 +12,6 @@ import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.EarlierRound;
-import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -48,18 +47,13 @@ public final class Continuation {
 
   private Continuation() {}
 
-  /** The round that a run continues from, if any. */
-  public static Optional<EarlierRound> from(RunDefinition run) {
-    return Optional.ofNullable(run.definition().getModel()).map(ModelDefinition::getFrom);
-  }
-
   /** The runs from which any series would continue, or an unfinished run does. */
   public static Set<String> needed(List<RunView> all) {
     Set<String> needed = new TreeSet<>();
     for (RunView view : all) {
       newest(series(view, all)).ifPresent(last -> needed.add(last.run().id()));
       if (view.finished().isEmpty()) {
-        from(view.run()).ifPresent(from -> needed.add(from.getRun()));
+        view.run().continuesFrom().ifPresent(from -> needed.add(from.getRun()));
       }
     }
     return needed;
@@ -68,7 +62,10 @@ public final class Continuation {
   private static List<RunView> series(RunView first, List<RunView> all) {
     Map<String, RunView> series = new LinkedHashMap<>(Map.of(first.run().id(), first));
     for (RunView view : all) {
-      if (from(view.run()).filter(from -> series.containsKey(from.getRun())).isPresent()) {
+      if (view.run()
+          .continuesFrom()
+          .filter(from -> series.containsKey(from.getRun()))
+          .isPresent()) {
         series.put(view.run().id(), view);
       }
     }
@@ -235,7 +232,7 @@ public final class Continuation {
     Architecture wider = ContinuedModel.network(earlier, classes).orElseThrow();
     double full = UnitPruning.cost(network, Mask.full(network.layout()));
     double reached =
-        from(earlier).isEmpty() ? Math.nextUp(UnitPruning.cost(network, mask) / full) : 1;
+        earlier.continuesFrom().isEmpty() ? Math.nextUp(UnitPruning.cost(network, mask) / full) : 1;
     double share = Math.min(reached, earlier.definition().getPruning().getTargetCost());
     return share * (full / UnitPruning.cost(wider, Mask.full(wider.layout())));
   }

@@ -7,7 +7,6 @@ import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.model.ModelFold;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
@@ -25,7 +24,7 @@ import java.util.Optional;
 
 /**
  * Checks a single record of a run: its place, its digest, and whether it fits the definition.
- * {@link RunState} and {@link ModelFold} check whether it fits the records before it. Immutable.
+ * {@link RunState} and {@code ModelFold} check whether it fits the records before it. Immutable.
  *
  * @param shardPartitions number of partitions of the topics by shard
  */

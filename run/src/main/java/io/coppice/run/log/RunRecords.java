@@ -6,7 +6,6 @@ import io.coppice.run.ledger.OutOfOrderException;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.model.ModelFold;
 import io.coppice.run.settings.Rules;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
@@ -91,7 +90,7 @@ public final class RunRecords {
   }
 
   /**
-   * A shard of an aggregate or of aggregated importance. {@link ModelFold} checks it against its
+   * A shard of an aggregate or of aggregated importance. {@code ModelFold} checks it against its
    * round.
    */
   public Optional<AggregateShard> aggregate(Entry entry) {

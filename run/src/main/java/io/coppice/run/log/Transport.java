@@ -1,16 +1,28 @@
 package io.coppice.run.log;
 
-import io.coppice.run.relay.RelayTransport;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.SchemaRegistry;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.ServiceLoader;
 
 /** A way to the log: Kafka's own protocol, or the HTTPS address of a relay. */
 public interface Transport {
 
+  /**
+   * Opens the way through a relay. It is a service, because the relay's client builds on this
+   * package.
+   */
+  interface Relays {
+    Transport open(ClusterConfig cluster);
+  }
+
+  /** The relay's client. */
+  Relays RELAYS =
+      ServiceLoader.load(Relays.class, Relays.class.getClassLoader()).findFirst().orElseThrow();
+
   static Transport of(ClusterConfig cluster) {
-    return cluster.isRelayed() ? RelayTransport.of(cluster) : new KafkaTransport(cluster);
+    return cluster.isRelayed() ? RELAYS.open(cluster) : new KafkaTransport(cluster);
   }
 
   RecordSource source();

@@ -1,10 +1,14 @@
 package io.coppice.run.model;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.CostModel;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A round that a {@link ModelFold} has just added. Vectors have one value per parameter, in layout
@@ -37,5 +41,30 @@ public record FoldedRound(
 
   public int round() {
     return closed.getRound();
+  }
+
+  /** This round as the input of a mask decision. */
+  public RoundOutcome outcome(RunDefinition run, CostModel cost) {
+    return new RoundOutcome(run, cost, round(), mask, before, delta, after, upload, probe(probes));
+  }
+
+  private static Optional<RoundOutcome.Probe> probe(List<ProbeLosses> reported) {
+    long samples = 0;
+    double previous = 0;
+    double current = 0;
+    double smaller = 0;
+    for (ProbeLosses losses : reported) {
+      if (!Double.isFinite(losses.getPrevious() + losses.getCurrent() + losses.getSmaller())) {
+        continue; // one diverging or lying agent must not spoil the mean
+      }
+      samples += losses.getSamples();
+      previous += losses.getSamples() * losses.getPrevious();
+      current += losses.getSamples() * losses.getCurrent();
+      smaller += losses.getSamples() * losses.getSmaller();
+    }
+    return samples == 0
+        ? Optional.empty()
+        : Optional.of(
+            new RoundOutcome.Probe(previous / samples, current / samples, smaller / samples));
   }
 }

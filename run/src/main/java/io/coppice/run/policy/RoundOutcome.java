@@ -3,9 +3,6 @@ package io.coppice.run.policy;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.model.FoldedRound;
-import io.coppice.schemas.ProbeLosses;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -39,36 +36,4 @@ public record RoundOutcome(
    * @param smaller loss of that model with fewer weights ({@link Decision#probeDensity})
    */
   public record Probe(double previous, double current, double smaller) {}
-
-  public static RoundOutcome of(RunDefinition run, CostModel cost, FoldedRound round) {
-    return new RoundOutcome(
-        run,
-        cost,
-        round.round(),
-        round.mask(),
-        round.before(),
-        round.delta(),
-        round.after(),
-        round.upload(),
-        probe(round.probes()));
-  }
-
-  private static Optional<Probe> probe(List<ProbeLosses> reported) {
-    long samples = 0;
-    double previous = 0;
-    double current = 0;
-    double smaller = 0;
-    for (ProbeLosses losses : reported) {
-      if (!Double.isFinite(losses.getPrevious() + losses.getCurrent() + losses.getSmaller())) {
-        continue; // one diverging or lying agent must not spoil the mean
-      }
-      samples += losses.getSamples();
-      previous += losses.getSamples() * losses.getPrevious();
-      current += losses.getSamples() * losses.getCurrent();
-      smaller += losses.getSamples() * losses.getSmaller();
-    }
-    return samples == 0
-        ? Optional.empty()
-        : Optional.of(new Probe(previous / samples, current / samples, smaller / samples));
-  }
 }

@@ -19,11 +19,6 @@ public final class RecordPrivacy {
 
   private RecordPrivacy() {}
 
-  /** Whether a run has {@code privacy.epsilon}. */
-  public static boolean isIn(TrainingRun run) {
-    return run.getPrivacy() != null && run.getPrivacy().getEpsilon() != null;
-  }
-
   /** The square of mu that one round of a run spends. */
   public static double costOfRound(RunDefinition run) {
     return cost(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();

@@ -37,6 +37,14 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return OPEN.computeIfAbsent(cluster, RelayTransport::new);
   }
 
+  /** Named in {@code META-INF/services}. */
+  public static final class Provider implements Transport.Relays {
+    @Override
+    public Transport open(ClusterConfig cluster) {
+      return of(cluster);
+    }
+  }
+
   RelayClient client() {
     return client;
   }

@@ -8,7 +8,6 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.EvaluationMode;
@@ -83,7 +82,7 @@ public final class Rules {
     if (rules.problems.isEmpty()) {
       rules.data();
     }
-    if (rules.problems.isEmpty() && RecordPrivacy.isIn(run)) {
+    if (rules.problems.isEmpty() && RunDefinition.hasNoise(run)) {
       rules.noise();
     }
     return rules.problems;

@@ -9,7 +9,7 @@ import static io.coppice.run.settings.Kind.whole;
 
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -233,7 +233,7 @@ public final class Settings {
               .otherwise(
                   run ->
                       String.valueOf(
-                          (RecordPrivacy.isIn(run) ? RECORDS_RANGE : USUAL_RANGE)
+                          (RunDefinition.hasNoise(run) ? RECORDS_RANGE : USUAL_RANGE)
                               * run.getTraining().getLearningRate())),
           Setting.of(
               "training.weights",

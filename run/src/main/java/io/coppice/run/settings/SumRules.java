@@ -3,7 +3,6 @@ package io.coppice.run.settings;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.settings.Rules.Problem;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
@@ -49,7 +48,7 @@ public final class SumRules {
   /** What could show single people, in a definition that is valid otherwise. */
   public static List<Problem> problems(TrainingRun run) {
     Rules rules = new Rules(run);
-    if (run.getPrivacy() != null && !RecordPrivacy.isIn(run)) {
+    if (run.getPrivacy() != null && !RunDefinition.hasNoise(run)) {
       check(run, rules);
     }
     return rules.problems;

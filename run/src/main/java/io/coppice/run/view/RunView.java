@@ -14,7 +14,6 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
-import io.coppice.run.privacy.Protection;
 import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.AgentAbsent;

@@ -16,7 +16,6 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.privacy.LocalPartners;
 import io.coppice.run.settings.ModelFile;
 import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Setting;

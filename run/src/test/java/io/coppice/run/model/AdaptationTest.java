@@ -14,7 +14,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.InitialMask;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.run.policy.UnitPruning;

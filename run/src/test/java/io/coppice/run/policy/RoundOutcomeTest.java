@@ -45,10 +45,8 @@ class RoundOutcomeTest {
             ByteBuffer.allocate(0));
     Mask mask = Mask.full(run.layout());
     float[] model = new float[run.layout().size()];
-    return RoundOutcome.of(
-        run,
-        run.cost(),
-        new FoldedRound(closed, mask, model, model, model, null, List.of(reported), null, null));
+    return new FoldedRound(closed, mask, model, model, model, null, List.of(reported), null, null)
+        .outcome(run, run.cost());
   }
 
   @Test

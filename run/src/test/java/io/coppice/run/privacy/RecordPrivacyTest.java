@@ -6,7 +6,10 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
+import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.settings.Consent;
+import io.coppice.run.view.Protection;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.ServerOptimiser;

@@ -1,4 +1,4 @@
-package io.coppice.aggregator;
+package io.coppice.aggregator.records;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.coppice.aggregator;
+package io.coppice.aggregator.records;
 
 import io.coppice.run.Fault;
 import io.coppice.schemas.RejectReason;

@@ -1,4 +1,4 @@
-package io.coppice.run.privacy;
+package io.coppice.run.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.run.privacy.Voucher;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.ModelDefinition;

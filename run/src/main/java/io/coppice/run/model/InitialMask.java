@@ -1,4 +1,4 @@
-package io.coppice.run.policy;
+package io.coppice.run.model;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
@@ -6,6 +6,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.StartMask;
 import java.util.Optional;

@@ -1,4 +1,4 @@
-package io.coppice.run;
+package io.coppice.run.ledger;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.learning.aggregation.WeightedSum;

@@ -1,5 +1,6 @@
-package io.coppice.run;
+package io.coppice.run.ledger;
 
+import io.coppice.run.LogTensors;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.UpdateShard;
 import java.nio.ByteBuffer;

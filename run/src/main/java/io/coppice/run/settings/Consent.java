@@ -1,4 +1,4 @@
-package io.coppice.run.privacy;
+package io.coppice.run.settings;
 
 import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.unless;
@@ -6,7 +6,6 @@ import static io.coppice.learning.Preconditions.unless;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.TrainingRun;
@@ -79,7 +78,7 @@ public record Consent(Optional<String> definition, int samples) {
           "Run %s has the definition %s, but --definition allows only %s."
               .formatted(run.getRunId(), digest.substring(0, LEAST_DIGITS), definition.get()));
     }
-    if (run.getPrivacy() == null || RecordPrivacy.isIn(run)) {
+    if (run.getPrivacy() == null || RunDefinition.hasNoise(run)) {
       return Optional.empty(); // noise protects against any settings and any weights
     }
     if (run.getModel() != null && definition.isEmpty()) {

@@ -1,6 +1,6 @@
-package io.coppice.run.privacy;
+package io.coppice.run.draft;
 
-import io.coppice.run.draft.RunDraft;
+import io.coppice.run.privacy.Voucher;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.security.KeyPair;

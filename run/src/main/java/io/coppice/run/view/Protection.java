@@ -1,7 +1,7 @@
-package io.coppice.run.privacy;
+package io.coppice.run.view;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
+import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,7 +27,7 @@ public record Protection(double cost, List<String> limits) {
       return new Protection(0, List.of());
     }
     Map<String, RunDefinition> others = new HashMap<>();
-    Continuation.from(run).ifPresent(_ -> all.get().forEach(one -> others.put(one.id(), one)));
+    run.continuesFrom().ifPresent(_ -> all.get().forEach(one -> others.put(one.id(), one)));
     List<String> limits = new ArrayList<>();
     List<String> counted = new ArrayList<>();
     List<String> bare = new ArrayList<>();
@@ -35,7 +35,7 @@ public record Protection(double cost, List<String> limits) {
     for (RunDefinition one = run; one != null; ) {
       (one.hasNoise() ? counted : bare).addFirst(one.id());
       cost += one.hasNoise() ? RecordPrivacy.cost(one.definition().getPrivacy().getEpsilon()) : 0;
-      var from = Continuation.from(one);
+      var from = one.continuesFrom();
       if (from.isEmpty() && one.definition().getModel() != null) {
         limits.add("Records that the first weights were trained on are not protected.");
       } else if (from.isPresent() && !others.containsKey(from.get().getRun())) {
