@@ -1,5 +1,7 @@
 package io.coppice.console;
 
+import io.coppice.console.common.RunOptions;
+import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.compare.Comparison;
 import java.nio.file.Path;
 import java.util.List;
@@ -27,7 +29,7 @@ final class CompareCommand extends Subcommand {
   @Mixin private DataOptions data;
 
   @Override
-  void execute() throws Exception {
+  protected void execute() throws Exception {
     new Comparison(
             new Comparison.Options(
                 policies, RunOptions.draft(spec), data.data(), directory, accuracies),

@@ -2,6 +2,21 @@ package io.coppice.console;
 
 import io.coppice.agent.AgentProgram;
 import io.coppice.aggregator.AggregatorProgram;
+import io.coppice.console.access.AclsCommand;
+import io.coppice.console.access.KeysCommand;
+import io.coppice.console.audit.AuditCommand;
+import io.coppice.console.common.PlainWriter;
+import io.coppice.console.common.Subcommand;
+import io.coppice.console.data.DataCommand;
+import io.coppice.console.model.ModelCommand;
+import io.coppice.console.model.PredictCommand;
+import io.coppice.console.model.ResultCommand;
+import io.coppice.console.run.RunCommand;
+import io.coppice.console.serve.BrokerCommand;
+import io.coppice.console.serve.PageCommand;
+import io.coppice.console.serve.RegistryCommand;
+import io.coppice.console.serve.ServeCommand;
+import io.coppice.console.tail.TailCommand;
 import io.coppice.keeper.KeeperProgram;
 import io.coppice.pruning.PruningProgram;
 import io.coppice.relay.RelayProgram;
@@ -31,9 +46,6 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     versionProvider = Coppice.Version.class)
 public final class Coppice implements Callable<Integer> {
-
-  /** Exit code of a command that failed. */
-  static final int FAILED = 1;
 
   /** Exit code for wrong options. */
   static final int BAD_INPUT = 2;
@@ -65,7 +77,7 @@ public final class Coppice implements Callable<Integer> {
           "'coppice %s' needs libraries that are not in the archive for partners, which works only"
               + " through a relay: take the archive coppice-VERSION-PLATFORM.tar.gz.%n",
           args[0]);
-      System.exit(FAILED);
+      System.exit(Subcommand.FAILED);
     }
   }
 
@@ -86,7 +98,7 @@ public final class Coppice implements Callable<Integer> {
     commandLine.setExecutionStrategy(Coppice::execute);
     commandLine.setExecutionExceptionHandler(
         (failure, command, parsed) -> {
-          int code = failure instanceof UserError error ? error.exitCode() : FAILED;
+          int code = failure instanceof UserError error ? error.exitCode() : Subcommand.FAILED;
           if (code != BAD_INPUT) { // programs log to the terminal
             LogFile.record(failure);
           }
@@ -117,7 +129,7 @@ public final class Coppice implements Callable<Integer> {
     } catch (OutOfMemoryError | StackOverflowError e) { // the handler gets exceptions only
       LogFile.record(e);
       parsed.asCommandLineList().getLast().getErr().println(UserError.sentence(e));
-      return FAILED;
+      return Subcommand.FAILED;
     }
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.console.common.CoppiceHome;
 import io.coppice.experiments.federation.LocalData;
 import java.nio.file.Path;
 import java.util.Optional;

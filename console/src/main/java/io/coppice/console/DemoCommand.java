@@ -1,5 +1,7 @@
 package io.coppice.console;
 
+import io.coppice.console.common.RunOptions;
+import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.demo.Demo;
 import io.coppice.run.draft.RunDraft;
 import java.nio.file.Path;
@@ -26,7 +28,7 @@ final class DemoCommand extends Subcommand {
   private Path report;
 
   @Override
-  void execute() throws Exception {
+  protected void execute() throws Exception {
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     new Demo(
             draft(),

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.console.common.Subcommand;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.learning.data.Dataset;
@@ -52,7 +53,7 @@ final class HostCommand extends Subcommand {
   private ClusterOptions cluster;
 
   @Override
-  void execute() throws Exception {
+  protected void execute() throws Exception {
     Optional<Dataset> test =
         Optional.ofNullable(testData)
             .map(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));

@@ -1,5 +1,7 @@
 package io.coppice.console;
 
+import io.coppice.console.common.CoalitionDefaults;
+import io.coppice.console.common.Subcommand;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Invitation;
@@ -35,7 +37,7 @@ final class InviteCommand extends Subcommand {
   private boolean withdraw;
 
   @Override
-  void execute() throws Exception {
+  protected void execute() throws Exception {
     if (print && names.size() > 1) {
       throw UserError.badInput("--print takes one partner, because each needs its own file.");
     }

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.BootService;
 import io.coppice.console.join.OwnData;
 import io.coppice.console.join.PartnerHome;
@@ -47,7 +48,7 @@ final class JoinCommand extends Subcommand {
   private boolean removesService;
 
   @Override
-  void execute() throws Exception {
+  protected void execute() throws Exception {
 
     Invitation invitation =
         Invitation.read(invitationFile != null ? invitationFile : onlyInvitation());

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.console.common.Subcommand;
 import io.coppice.run.policy.MaskPolicy;
 import picocli.CommandLine.Command;
 
@@ -8,7 +9,7 @@ import picocli.CommandLine.Command;
 final class PoliciesCommand extends Subcommand {
 
   @Override
-  void execute() {
+  protected void execute() {
     for (MaskPolicy policy : MaskPolicy.all()) {
       String takesOver =
           switch (policy.inherits()) {

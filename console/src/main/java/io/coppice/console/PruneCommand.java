@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.console.common.Subcommand;
 import io.coppice.learning.pruning.MaskDecisionCase;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
@@ -14,7 +15,7 @@ final class PruneCommand extends Subcommand {
   private Path file;
 
   @Override
-  void execute() {
+  protected void execute() {
     MaskDecisionCase decisionCase = UserError.reading(() -> MaskDecisionCase.read(file));
     out.println(decisionCase.toJson(UserError.reading(decisionCase::decide)));
   }

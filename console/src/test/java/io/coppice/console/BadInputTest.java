@@ -3,6 +3,7 @@ package io.coppice.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThatCode;
 
+import io.coppice.console.common.Subcommand;
 import io.coppice.run.relay.Invitation;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -149,7 +150,7 @@ class BadInputTest {
   void findsATakenPortBeforeWriting() throws IOException {
     try (ServerSocket holder = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
       CommandRun run = demo("--port", String.valueOf(holder.getLocalPort()));
-      assertThat(run.exitCode()).isEqualTo(Coppice.FAILED);
+      assertThat(run.exitCode()).isEqualTo(Subcommand.FAILED);
       assertThat(run.err().strip())
           .isEqualTo(
               "Port %d of 127.0.0.1 cannot be opened (Address already in use): stop the program"
@@ -248,7 +249,7 @@ class BadInputTest {
         .isEqualTo(
             "No Kafka broker answers at 127.0.0.1:9092: start one with 'docker compose up -d', or"
                 + " say where the log is (--help lists the options).");
-    assertThat(run.exitCode()).isEqualTo(Coppice.FAILED);
+    assertThat(run.exitCode()).isEqualTo(Subcommand.FAILED);
   }
 
   @Test
@@ -268,7 +269,7 @@ class BadInputTest {
                 .formatted(free, soon)
                 .split(" "));
     assertThat(run.err().strip()).isEqualTo("No Kafka broker answers at 127.0.0.1:%d.", free);
-    assertThat(run.exitCode()).isEqualTo(Coppice.FAILED);
+    assertThat(run.exitCode()).isEqualTo(Subcommand.FAILED);
   }
 
   /** A demo with some options. */

@@ -13,7 +13,7 @@ import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.Outcome;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundExplainer;
-import io.coppice.console.explain.ExplanationText;
+import io.coppice.console.audit.ExplanationText;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;

@@ -4,7 +4,7 @@ import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.console.TextTable;
+import io.coppice.console.common.TextTable;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;

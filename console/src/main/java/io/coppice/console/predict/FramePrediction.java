@@ -4,8 +4,8 @@ import static io.coppice.console.predict.Prediction.cell;
 import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
-import io.coppice.console.LoggedModel;
-import io.coppice.console.TextTable;
+import io.coppice.console.common.LoggedModel;
+import io.coppice.console.common.TextTable;
 import io.coppice.console.predict.Frames.Frame;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.engine.KernelPolicy;

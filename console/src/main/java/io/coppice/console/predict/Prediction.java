@@ -1,6 +1,6 @@
 package io.coppice.console.predict;
 
-import io.coppice.console.ProgressLine;
+import io.coppice.console.common.ProgressLine;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.engine.Network.LayerChoice;

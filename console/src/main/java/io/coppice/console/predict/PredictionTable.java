@@ -5,8 +5,8 @@ import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 import static io.coppice.run.user.Figures.digits;
 
-import io.coppice.console.LoggedModel;
-import io.coppice.console.TextTable;
+import io.coppice.console.common.LoggedModel;
+import io.coppice.console.common.TextTable;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.Network.LayerChoice;

@@ -1,0 +1,296 @@
+package io.coppice.console.audit;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.audit.RoundVerdict;
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.SignedPast;
+import io.coppice.audit.UnusableCheckpointException;
+import io.coppice.audit.Verification;
+import io.coppice.audit.Violation;
+import io.coppice.audit.bundle.FileFault;
+import io.coppice.console.common.PlainWriter;
+import io.coppice.console.common.ProgressLine;
+import io.coppice.console.common.Subcommand;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EvidenceSource;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.EventText;
+import io.coppice.run.view.Protection;
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jline.utils.AttributedString;
+import org.jline.utils.AttributedStyle;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code coppice audit verify}. */
+@Command(name = "verify", mixinStandardHelpOptions = true)
+final class AuditVerifyCommand extends Subcommand {
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final int SEAL_DIGITS = 16;
+
+  @Parameters(index = "0", arity = "0..1", paramLabel = "RUN")
+  private String runId;
+
+  @ArgGroup(exclusive = true)
+  private EvidenceOption evidence = new EvidenceOption();
+
+  @Option(names = "--to-round", paramLabel = "ROUND")
+  private Integer toRound;
+
+  @Option(names = "--from-checkpoint", paramLabel = "ROUND")
+  private Integer fromCheckpoint;
+
+  @Option(names = "--seal", paramLabel = "DIGEST")
+  private String seal;
+
+  @Option(names = "--quiet")
+  private boolean quiet;
+
+  @Option(names = "--json")
+  private boolean json;
+
+  @Override
+  protected void execute() throws Exception {
+    RunVerifier.Options options = options();
+    try (EvidenceOption.Open open = evidence.open()) {
+      List<FileFault> faults = faults(open);
+      failed = !faults.isEmpty();
+      for (RunDefinition run : runs(open)) {
+        failed |= !verify(open.source(), run, options, faults);
+      }
+    }
+  }
+
+  /** The files of a bundle that differ from its manifest. */
+  private List<FileFault> faults(EvidenceOption.Open open) {
+    if (open.bundle().isEmpty()) {
+      return List.of();
+    }
+    try (ProgressLine line = new ProgressLine(err, "digests")) {
+      return open.bundle().get().checkFiles(line::show);
+    } catch (IOException e) {
+      throw UserError.failed(e, "The bundle cannot be read: " + e.getMessage() + ".");
+    }
+  }
+
+  /** The named run, or the bundle's, or all. */
+  private List<RunDefinition> runs(EvidenceOption.Open open) {
+    List<RunDefinition> all = open.runs();
+    if (runId != null || open.bundle().isPresent() || all.isEmpty()) {
+      return List.of(open.run(runId));
+    }
+    if (all.size() > 1 && (seal != null || toRound != null || fromCheckpoint != null)) {
+      throw UserError.badInput(
+          "--seal, --to-round and --from-checkpoint need the name of one run: %s.",
+          all.stream().map(RunDefinition::id).collect(Collectors.joining(", ")));
+    }
+    return all;
+  }
+
+  private boolean verify(
+      EvidenceSource source, RunDefinition run, RunVerifier.Options options, List<FileFault> faults)
+      throws InterruptedException {
+    int last = toRound == null ? run.lastRound() : Math.min(toRound, run.lastRound());
+    ArrayNode rounds = JSON.createArrayNode();
+    long start = System.nanoTime();
+    Verification result;
+    try (ProgressLine progress = new ProgressLine(err, "verifying " + run.id())) {
+      Consumer<RoundVerdict> listener =
+          verdict -> {
+            if (json) {
+              rounds.add(JSON.<JsonNode>valueToTree(verdict));
+            } else if (!quiet) {
+              progress.wipe();
+              out.println(line(verdict));
+            }
+            progress.show(
+                (verdict.round() - run.firstRound() + 1.0) / (last - run.firstRound() + 1.0));
+          };
+      result = new RunVerifier(source, run, options, listener).verify();
+    } catch (UnusableCheckpointException e) {
+      throw UserError.badInput(e, "--from-checkpoint " + fromCheckpoint + ": " + e.getMessage());
+    }
+    double seconds = (System.nanoTime() - start) / 1e9;
+    if (json) {
+      ObjectNode document = result.json().put("seconds", seconds);
+      document.put("holds", result.holds() && faults.isEmpty()).set("verdicts", rounds);
+      ArrayNode files = document.putArray("files");
+      faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
+      out.println(document.toPrettyString());
+    } else if (result.holds() && faults.isEmpty()) {
+      print(result, run, Protection.of(run, source::runs), seconds);
+    } else {
+      printFaults(result, faults);
+    }
+    return result.holds();
+  }
+
+  private RunVerifier.Options options() {
+    if (seal != null && !seal.toLowerCase(Locale.ROOT).matches("[0-9a-f]{16,64}")) {
+      throw UserError.badInput(
+          "--seal is '" + seal + "'; it must be " + SEAL_DIGITS + " to 64 hexadecimal digits.");
+    }
+    UserError.checkAtLeast("--to-round", toRound, -1);
+    return new RunVerifier.Options(
+        toRound == null ? OptionalInt.empty() : OptionalInt.of(toRound),
+        fromCheckpoint == null ? OptionalInt.empty() : OptionalInt.of(fromCheckpoint),
+        Optional.ofNullable(seal).map(digest -> digest.toLowerCase(Locale.ROOT)),
+        RunVerifier.Options.DEFAULT_THREADS);
+  }
+
+  private static String line(RoundVerdict verdict) {
+    StringBuilder line =
+        new StringBuilder(
+            String.format(
+                Locale.ROOT,
+                "%-15s verified %11s %9s   mask %d density %.4f",
+                Figures.round(verdict.round()),
+                Figures.count(verdict.contributors(), "update"),
+                verdict.aggregates() == 0 ? "(ledger)" : Figures.bytes(verdict.updateBytes()),
+                verdict.maskVersion(),
+                verdict.density()));
+    if (verdict.newDensity() != null) {
+      line.append(String.format(Locale.ROOT, ", then %.4f", verdict.newDensity()));
+    }
+    if (verdict.rejected() > 0) {
+      line.append("   ").append(verdict.rejected()).append(" rejected");
+    }
+    if (verdict.voided() > 0) {
+      line.append("   no effect: garbage in ").append(Figures.count(verdict.voided(), "aggregate"));
+    }
+    if (verdict.checkpoints() > 0) {
+      line.append("   checkpoint");
+    }
+    return line.toString();
+  }
+
+  /** The last line names the worst fault, because people read that one. */
+  private void printFaults(Verification result, List<FileFault> faults) {
+    Optional<Violation> violation = result.violation();
+    violation.ifPresent(
+        v ->
+            out.printf(
+                "Verified rounds before the fault: %d%nFault: %s%n",
+                result.rounds(), v.getMessage()));
+    faults.forEach(fault -> err.println("The bundle has changed since its export: " + fault + "."));
+    String reason =
+        violation
+            .map(v -> v.summary() + " (" + v.place() + ")")
+            .orElse("The bundle has changed since its export.");
+    print(err, AttributedStyle.RED, "Run " + result.runId() + " is NOT verified: " + reason);
+  }
+
+  private static void print(PlainWriter to, int colour, String verdict) {
+    to.println(new AttributedString(verdict, AttributedStyle.BOLD.foreground(colour)));
+  }
+
+  private void print(
+      Verification result, RunDefinition run, Protection protection, double seconds) {
+    boolean pruned = run.firstRound() < 0 && result.rounds() > 0;
+    out.printf(
+        "%nRecomputed bit for bit: %s%s, %s, %s and %s. Compared: %s.%n",
+        Figures.count(result.rounds() - (pruned ? 1 : 0), "round"),
+        pruned ? " and initial pruning" : "",
+        Figures.count(result.updates(), "update"),
+        Figures.count(result.aggregates(), "aggregate"),
+        Figures.count(result.masks(), "mask"),
+        Figures.count(result.checkpoints(), "checkpoint shard"));
+    if (result.recomputedFrom() > run.firstRound()) {
+      out.printf(
+          "Before round %d, only the ledger and the submissions were checked.%n",
+          result.recomputedFrom());
+    }
+    out.printf(
+        "%s of updates in %s, %s per second.%n",
+        Figures.bytes(result.updateBytes()),
+        Figures.duration(seconds),
+        Figures.bytes(result.updateBytes() / seconds));
+    out.println(
+        run.isPrivate()
+            ? "Not proved: accuracy, and the honesty of agents and keepers. Nobody can check a"
+                + " single update."
+            : "Not proved: accuracy and losses. Agents and the pruning service report them.");
+    if (run.hasNoise()) {
+      protection.ofModel().forEach(out::println);
+      out.println(
+          "Not proved: that agents have limited each record, and keepers have added noise.");
+      result.missingNoise().ifPresent(out::println);
+    }
+    printSigned(run, result);
+    result.link().ifPresent(out::println);
+    result.pending().ifPresent(pending -> out.println("Not in the log yet: " + pending));
+    if (result.withoutVerdict() > 0) {
+      out.printf(
+          "The ledger has no verdict on %s after the last round.%n",
+          Figures.count(result.withoutVerdict(), "submission"));
+    }
+    result
+        .earlyEnd()
+        .ifPresent(
+            end ->
+                out.printf(
+                    "The run ended after %d of %s: %s.%n",
+                    result.lastRound() + 1,
+                    Figures.count(run.lastRound() + 1, "round"),
+                    EventText.of(end)));
+    if (!result.head().isEmpty()) {
+      out.printf(
+          "Seal%s: %s%nWrite it down. Later, 'audit verify --seal' proves that this is still the"
+              + " same run.%n",
+          result.finished() ? "" : " of " + Figures.round(result.lastRound()), result.head());
+    }
+    print(out, AttributedStyle.GREEN, "Run " + run.id() + " is verified" + extent(result) + ".");
+  }
+
+  /** What nobody could have changed without the agents' keys, and what only the seal protects. */
+  private void printSigned(RunDefinition run, Verification result) {
+    SignedPast signed = result.signedPast();
+    if (result.updates() == 0) {
+      return;
+    }
+    out.println(
+        signed.lastRound() == null
+            ? "The agents have not signed the rounds before their updates. So the operator of"
+                + " the log could have changed them; only the seal shows that."
+            : "Signed by the agents: everything before "
+                + Figures.round(signed.lastRound())
+                + ". The rest is protected by the seal alone.");
+    if (signed.lastRound() != null && run.definition().getTrustedKeys() == null) {
+      out.println(
+          "Anybody could join (agents.trusted-keys). So somebody could have invented all"
+              + " agents; only the seal shows that.");
+    }
+    if (signed.lastRound() != null && signed.unsigned() > 0) {
+      out.printf(
+          "%s counted without signing the rounds before.%n",
+          Figures.count(signed.unsigned(), "update"));
+    }
+    if (signed.otherModels() > 0) {
+      out.printf(
+          "Warning: %s, the first of agent %s, began with another model than this log's. The"
+              + " agent has lied, or read another log.%n",
+          Figures.count(signed.otherModels(), "update"), signed.firstOther());
+    }
+  }
+
+  private static String extent(Verification result) {
+    return result.finished()
+        ? ""
+        : result.rounds() == 0
+            ? " so far: no round is closed yet"
+            : " up to " + Figures.round(result.lastRound());
+  }
+}

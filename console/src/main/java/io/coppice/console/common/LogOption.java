@@ -1,0 +1,68 @@
+package io.coppice.console.common;
+
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.embedded.EmbeddedClusterException;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.UserError;
+import io.coppice.service.ClusterOptions;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Option;
+
+/** The options that choose the log of a command. */
+public final class LogOption {
+
+  /** An open log. */
+  public record OpenLog(Log log, AutoCloseable owned) implements AutoCloseable {
+
+    @Override
+    public void close() throws Exception {
+      owned.close();
+    }
+  }
+
+  /** The directory of a demo. */
+  public static final class Directory {
+    @Option(names = "--dir", paramLabel = "DIR", required = true)
+    public Path dir;
+  }
+
+  /** A directory or a cluster. A given directory wins over a cluster in the environment. */
+  public static class Either {
+    @ArgGroup(exclusive = false)
+    private Directory directory;
+
+    @ArgGroup(exclusive = false)
+    private ClusterOptions cluster = new ClusterOptions();
+
+    /**
+     * Opens the log.
+     *
+     * @throws UserError if there is none, or no option names it
+     */
+    public OpenLog open() throws InterruptedException {
+      return directory != null
+          ? LogOption.open("--dir", directory.dir, 0)
+          : new OpenLog(cluster.open(), () -> {});
+    }
+  }
+
+  private LogOption() {}
+
+  /**
+   * Starts the broker and the registry of a demo's directory.
+   *
+   * @param option the option that names the directory
+   * @param port of the broker; 0 for a free one
+   * @throws UserError if the directory has no log
+   * @throws EmbeddedClusterException if another process uses it
+   */
+  public static OpenLog open(String option, Path dir, int port) {
+    if (!Files.isDirectory(dir.resolve("broker"))) {
+      throw UserError.badInput(option + " " + dir + " has no log of a demo or a comparison.");
+    }
+    EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
+    return new OpenLog(Log.of(embedded.config()), embedded);
+  }
+}

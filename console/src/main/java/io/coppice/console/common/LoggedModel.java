@@ -1,0 +1,104 @@
+package io.coppice.console.common;
+
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.NumberAnswers;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.model.RunModel;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.Protection;
+import java.util.Optional;
+
+/** Reads a model from a log. */
+public final class LoggedModel {
+
+  private LoggedModel() {}
+
+  /**
+   * Folds a run's model.
+   *
+   * @param runId the run; the newest if it is empty
+   * @param round the round after which to take the model; empty for the newest model
+   * @throws UserError if the run or the model does not exist
+   */
+  public static TrainedModel find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
+    String name = runId.map(id -> " " + id).orElse("");
+    RunDefinition run =
+        open.log().find(runId).orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
+    return find(open, run, round);
+  }
+
+  /** Folds the model of a run. */
+  public static TrainedModel find(OpenLog open, RunDefinition run, Optional<Integer> round) {
+    round.ifPresent(wanted -> checkRound(run, wanted));
+    RunModel model =
+        (round.isEmpty()
+                ? RunModel.newest(open.log(), run)
+                : RunModel.after(round.get(), open.log(), run))
+            .orElseThrow(
+                () ->
+                    UserError.failed(
+                        "Run " + run.id() + " has no model yet: the first checkpoint is missing."));
+    if (round.isPresent() && model.round() != round.get()) {
+      throw UserError.failed(
+          "The log of run %s ends with round %d, before round %d.",
+          run.id(), model.round(), round.get());
+    }
+    return new TrainedModel(
+        run.id(),
+        model.round(),
+        model.maskVersion(),
+        run.architecture(),
+        run.loss(),
+        run.dataSpec(),
+        model.mask(),
+        model.parameters(),
+        String.join(" ", Protection.of(run, open.log()::runs).ofModel()));
+  }
+
+  private static void checkRound(RunDefinition run, int round) {
+    int first = run.firstRound() - 1;
+    if (round < first || round > run.lastRound()) {
+      throw UserError.badInput(
+          "--round is %d; run %s has models for %d (the initial model) to %d.",
+          round, run.id(), first, run.lastRound());
+    }
+  }
+
+  /** How good a model is, such as {@code accuracy 0.9485}. */
+  public static String score(TrainedModel model, Dataset samples) {
+    try (Evaluator evaluator = new Evaluator(model.architecture(), model.loss())) {
+      Evaluation result = evaluator.evaluate(model.parameters(), model.mask(), samples);
+      return result.answers() instanceof NumberAnswers numbers
+          ? "mean absolute error " + Figures.digits(numbers.error(), 4)
+          : "accuracy " + Figures.decimals(result.accuracy(), 4);
+    }
+  }
+
+  /** The origin and the density of a model, and whether it computes anything. */
+  public static String sentence(TrainedModel model) {
+    int broken = 0;
+    for (float parameter : model.parameters()) {
+      broken += Float.isFinite(parameter) ? 0 : 1;
+    }
+    return String.format(
+            "Run %s, after round %d: %s, mask %d, density %s, %s of %s parameters active.",
+            model.run(),
+            model.round(),
+            model.architecture().network(),
+            model.maskVersion(),
+            Figures.decimals(model.mask().density(), 4),
+            Figures.count(model.mask().activeParameters()),
+            Figures.count(model.parameters().length))
+        + (broken == 0
+            ? ""
+            : String.format(
+                "%nWarning: %s of its parameters are not numbers, so it predicts nothing: its"
+                    + " training diverged, or the file is broken.",
+                Figures.count(broken)));
+  }
+}

@@ -1,0 +1,138 @@
+package io.coppice.console.model;
+
+import io.coppice.console.common.CoppiceHome;
+import io.coppice.console.common.LoggedModel;
+import io.coppice.console.common.Subcommand;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Split;
+import io.coppice.learning.export.CFile;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.OnnxFile.Variant;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.nn.Shape;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.WholeFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code coppice model export}. */
+@Command(name = "export", mixinStandardHelpOptions = true, sortOptions = false)
+final class ModelExportCommand extends Subcommand {
+
+  private static final Shape DIGIT = new Shape(1, 28, 28);
+
+  @Mixin private ModelOption chosen;
+
+  @Option(names = "--out", paramLabel = "FILE", required = true)
+  private Path file;
+
+  @Option(names = "--full-size")
+  private boolean fullSize;
+
+  @Option(names = "--float16")
+  private boolean half;
+
+  @Option(names = "--bare")
+  private boolean bare;
+
+  @Option(names = "--int8")
+  private boolean int8;
+
+  @Option(names = "--data", paramLabel = "PATH")
+  private Path data;
+
+  @Override
+  protected void execute() throws Exception {
+    UserError.checkWritable("--out", file);
+    boolean isC = file.toString().endsWith(".c");
+    if (!isC && !file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
+      throw UserError.badInput("--out is " + file + "; its name must end in .onnx or .c.");
+    }
+    for (String option :
+        isC ? List.of("--float16", "--bare") : List.of("--int8", "--data", "--model")) {
+      if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
+        throw UserError.badInput("%s is not for %s files.", option, isC ? ".c" : ".onnx");
+      }
+    }
+    if (isC && !name().matches("[A-Za-z]\\w*")) {
+      throw UserError.badInput(
+          "--out is %s; it names a C function, so it must start with a letter, and have only letters, digits, '-' and '_'.",
+          file);
+    }
+    TrainedModel model = chosen.read();
+    TrainedModel written = fullSize ? model : CompactModel.of(model);
+    try {
+      String result = isC ? writeC(written) : writeOnnx(written, model.denseBytes());
+      out.println(LoggedModel.sentence(model));
+      model.privacy().lines().forEach(out::println);
+      out.println(result);
+    } catch (IllegalArgumentException e) {
+      throw UserError.badInput(e, e.getMessage());
+    } catch (IOException e) {
+      throw UserError.failed(e, "The model cannot be written to " + file + ": " + e.getMessage());
+    }
+  }
+
+  private String name() {
+    return file.getFileName().toString().replaceFirst("\\.c$", "").replace('-', '_');
+  }
+
+  private String writeOnnx(TrainedModel model, long denseBytes) throws IOException {
+    Set<Variant> variants = EnumSet.noneOf(Variant.class);
+    if (bare) {
+      variants.add(Variant.BARE);
+    }
+    if (half) {
+      variants.add(Variant.FLOAT16);
+    }
+    WholeFile.write(file, part -> OnnxFile.write(model, CoppiceVersion.read(), part, variants));
+    long bytes = Files.size(file);
+    return String.format(
+        "%s has %s, %s %% of the dense float32 model (%s).",
+        file,
+        Figures.bytes(bytes),
+        Figures.decimals(100.0 * bytes / denseBytes, 1),
+        Figures.bytes(denseBytes));
+  }
+
+  private String writeC(TrainedModel model) throws IOException {
+    CFile code = new CFile(model, int8);
+    String tested = test(model, code.model());
+    WholeFile.write(file, part -> Files.writeString(part, code.text(name())));
+    return String.format(
+        "%s: %s_predict() needs %s of flash for constants, about 1 kB for code, and %s of RAM.%n%s",
+        file, name(), Figures.bytes(code.constantBytes()), Figures.bytes(code.ramBytes()), tested);
+  }
+
+  private String test(TrainedModel model, TrainedModel rounded) {
+    Shape input = model.architecture().stack().input();
+    if (data == null
+        && !(input.equals(DIGIT)
+            && model.data().classes().equals(DataSpec.numbered(10).classes()))) {
+      return "Its accuracy is not tested; name test data with --data.";
+    }
+    Path path = data != null ? data : CoppiceHome.resolve("data", "mnist");
+    Dataset samples =
+        UserError.reading("--data", () -> Datasets.open(path, Split.TEST).fit(model.data(), input));
+    samples.notes().forEach(err::println);
+    return String.format(
+        "On %s of %s: %s%s.",
+        Figures.count(samples.size(), "sample"),
+        data != null ? data : "the digits that come with Coppice",
+        LoggedModel.score(rounded, samples),
+        int8 ? "; before rounding, " + LoggedModel.score(model, samples) : "");
+  }
+}

@@ -1,0 +1,52 @@
+package io.coppice.console.model;
+
+import io.coppice.console.common.LogOption;
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.console.common.LoggedModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.run.user.UserError;
+import java.nio.file.Path;
+import java.util.Optional;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Help.Visibility;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The options that choose a trained model: in a log, or in a file. */
+final class ModelOption {
+
+  static final class ModelFile {
+    @Option(names = "--model", paramLabel = "FILE.onnx", required = true)
+    private Path file;
+  }
+
+  static final class Source extends LogOption.Either {
+    @ArgGroup(exclusive = false)
+    private ModelFile model;
+  }
+
+  @Parameters(arity = "0..1", paramLabel = "RUN", showDefaultValue = Visibility.NEVER)
+  private String runId;
+
+  @ArgGroup(exclusive = true)
+  private Source source = new Source();
+
+  @Option(names = "--round", paramLabel = "N", showDefaultValue = Visibility.NEVER)
+  private Integer round;
+
+  /** Closes the log again, so that no broker disturbs what is timed later. */
+  TrainedModel read() throws Exception {
+    if (source.model == null) {
+      try (OpenLog open = source.open()) {
+        return LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
+      }
+    }
+    if (runId != null || round != null) {
+      throw UserError.badInput(
+          "RUN and --round choose a model in a log, but --model names a file with a single"
+              + " model.");
+    }
+    return UserError.reading("--model", () -> OnnxFile.read(source.model.file));
+  }
+}

@@ -1,0 +1,162 @@
+package io.coppice.console.model;
+
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.Verification;
+import io.coppice.audit.bundle.BundleFormatException;
+import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.console.common.LogOption;
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.console.common.LoggedModel;
+import io.coppice.console.common.ProgressLine;
+import io.coppice.console.common.Subcommand;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Split;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.RunView;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code coppice result}. */
+@Command(name = "result", mixinStandardHelpOptions = true, sortOptions = false)
+public final class ResultCommand extends Subcommand {
+
+  @Parameters(arity = "0..1", paramLabel = "RUN")
+  private String runId;
+
+  @Option(names = "--data", paramLabel = "PATH")
+  private Path data;
+
+  @Option(names = "--out", paramLabel = "DIR")
+  private Path target;
+
+  @ArgGroup(exclusive = true)
+  private LogOption.Either log = new LogOption.Either();
+
+  @Override
+  protected void execute() throws Exception {
+    try (OpenLog open = log.open()) {
+      RunView view = finished(open);
+      RunDefinition run = view.run();
+      open.log().checkNotArchived(run);
+      if (view.lastClosedRound() < 0) {
+        throw UserError.failed(
+            "Run %s has no model: it was finished before a round closed.", run.id());
+      }
+      if (data != null && !run.isComputable()) {
+        throw UserError.badInput(
+            "Coppice has no layers for the network of run %s, so it cannot test it on --data.",
+            run.id());
+      }
+      Optional<Dataset> own =
+          Optional.ofNullable(data)
+              .map(
+                  path ->
+                      UserError.reading("--data", () -> run.fit(Datasets.open(path, Split.TEST))));
+      Path directory = Optional.ofNullable(target).orElse(Path.of(run.id()));
+      if (Files.exists(directory)) {
+        throw UserError.badInput(
+            directory + " exists already: remove it, or choose another directory with --out.");
+      }
+      String seal = verify(open, run, directory);
+      Optional<RoundProgress> best = view.bestRound();
+      out.printf("Run %s is verified. Its seal is %s.%n", run.id(), seal);
+      view.protection().ofModel().forEach(out::println);
+      if (!run.isComputable()) {
+        explainWeights(view, best, directory.resolve("proof"));
+        return;
+      }
+      TrainedModel model = LoggedModel.find(open, run, best.map(RoundProgress::round));
+      Path file = directory.resolve("model.onnx");
+      OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), file);
+      out.printf(
+          "%s: the best %smodel, after round %d%s, density %s.%n",
+          file,
+          model.mask().density() < 1 ? "pruned " : "",
+          model.round(),
+          verdict(best),
+          Figures.decimals(model.mask().density(), 4));
+      out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
+      own.ifPresent(
+          samples ->
+              out.printf(
+                  "On %s, only for you: %s, %s.%n",
+                  data,
+                  LoggedModel.score(model, samples),
+                  Figures.count(samples.size(), "sample")));
+    }
+  }
+
+  private static String verdict(Optional<RoundProgress> best) {
+    return best.flatMap(RoundProgress::verdict).map(verdict -> ", " + verdict).orElse("");
+  }
+
+  /** Only PyTorch can compute such a network, so it also gives it the weights. */
+  private void explainWeights(RunView view, Optional<RoundProgress> best, Path proof) {
+    int round = best.map(RoundProgress::round).orElse(view.lastClosedRound());
+    out.printf(
+        "The %s model is that after round %d%s. %s has its weights, and everything that proves it."
+            + " In Python:%n  coppice.open(\"%s\").load(model, %d)%n",
+        best.isPresent() ? "best" : "last", round, verdict(best), proof, proof, round);
+  }
+
+  private RunView finished(OpenLog open) {
+    return RunView.of(
+            open.log(),
+            open.log().runs().stream()
+                .filter(run -> runId == null || run.id().equals(runId))
+                .toList())
+        .stream()
+        .filter(view -> view.finished().isPresent())
+        .reduce((older, newer) -> newer.lastClosedRound() < 0 ? older : newer)
+        .orElseThrow(
+            () ->
+                UserError.failed(
+                    runId == null
+                        ? "No run is finished yet."
+                        : "There is no finished run " + runId + "."));
+  }
+
+  /** Verifies the run, and keeps the proof. */
+  private String verify(OpenLog open, RunDefinition run, Path directory)
+      throws InterruptedException, IOException {
+    try (KafkaEvidence evidence = new KafkaEvidence(open.log());
+        ProgressLine line = new ProgressLine(err, "verifying")) {
+      double rounds = run.lastRound() - run.firstRound() + 1.0;
+      Verification result =
+          new RunVerifier(
+                  evidence,
+                  run,
+                  RunVerifier.Options.all(),
+                  verdict -> line.show((verdict.round() - run.firstRound() + 1) / rounds))
+              .verify();
+      if (!result.holds()) {
+        throw UserError.failed(
+            "Run %s is NOT verified, so its model is not fetched: %s",
+            run.id(), result.violation().map(v -> v.getMessage()).orElse("the log is damaged."));
+      }
+      new BundleWriter(evidence, "the log", CoppiceVersion.read())
+          .write(run, directory.resolve("proof"), line::show);
+      line.wipe();
+      result.link().ifPresent(out::println);
+      result.missingNoise().ifPresent(out::println);
+      return result.head();
+    } catch (BundleFormatException e) {
+      throw UserError.badInput(e, e.getMessage());
+    }
+  }
+}

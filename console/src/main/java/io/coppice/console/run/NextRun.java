@@ -1,0 +1,201 @@
+package io.coppice.console.run;
+
+import io.coppice.audit.Lineage;
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.Violation;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Split;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.NumberAnswers;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.model.InitialModel;
+import io.coppice.run.model.RunModel;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.Verdict;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.TrainingRun;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/** What {@code run start --from} adds: the earlier run, its model, and a test of that model. */
+final class NextRun {
+
+  private final List<RunView> all;
+  private final RunDefinition earlier;
+  private final RoundProgress round;
+  private final EarlierRound link;
+  private final RunModel trained;
+
+  /**
+   * @param id of the new run; if that exists, the same round is chosen again
+   */
+  NextRun(Log log, String from, Optional<String> id) throws InterruptedException {
+    all = RunView.of(log, log.runs());
+    Optional<EarlierRound> taken =
+        id.flatMap(_ -> log.find(id)).flatMap(RunDefinition::continuesFrom);
+    RunView view = Continuation.find(from, all, taken.map(EarlierRound::getRun));
+    earlier = view.run();
+    if (view.isArchived() && taken.isEmpty()) {
+      throw UserError.failed("Run %s is archived: continue from another one.", earlier.id());
+    }
+    round =
+        taken
+            .flatMap(same -> view.round(same.getRound()))
+            .or(view::bestRound)
+            .or(view::newestClosedRound)
+            .orElseThrow(
+                () -> UserError.failed("Run %s has no model: try --from last.", earlier.id()));
+    try (KafkaEvidence evidence = new KafkaEvidence(log)) {
+      link = Lineage.round(evidence, earlier, round.round());
+      trained = Lineage.model(evidence, earlier, link, RunVerifier.Options.DEFAULT_THREADS);
+    } catch (Violation e) {
+      throw UserError.failed(
+          e,
+          "Run %s is archived or damaged (%s): continue from another one.",
+          earlier.id(),
+          e.place());
+    }
+  }
+
+  List<RunDefinition> runs() {
+    return all.stream().map(RunView::run).toList();
+  }
+
+  String earlierId() {
+    return earlier.id();
+  }
+
+  /**
+   * After tumours-1 comes tumours-2. Date and time would collide if cron starts two series.
+   *
+   * @param lost ids that partners refuse
+   */
+  String id(Set<String> lost, Consumer<String> notes) {
+    String stem =
+        earlier.id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
+    int number =
+        1
+            + all.stream()
+                .map(view -> view.run().id())
+                .filter(id -> id.matches(stem + "\\d{1,5}"))
+                .mapToInt(id -> Integer.parseInt(id.substring(stem.length())))
+                .max()
+                .orElse(1);
+    List<String> skipped = new ArrayList<>();
+    while (lost.contains(stem + number)) {
+      skipped.add(stem + number++);
+    }
+    if (!skipped.isEmpty()) {
+      notes.accept(
+          "The log went back: partners have seen %s, so this run gets the next name."
+              .formatted(Figures.list(skipped, 10)));
+    }
+    return stem + number;
+  }
+
+  /** A copy of a draft that continues. Prints what the old model is worth on the newest data. */
+  RunDraft draft(RunDraft draft, boolean inCoalition, Optional<Path> data, PrintWriter out) {
+    if (draft.text("model.file").isPresent()) {
+      throw UserError.badInput("--from and model.file both give the network: leave one out.");
+    }
+    out.printf("Continues from run %s, after round %d.%n", earlier.id(), round.round());
+    List<String> found =
+        data.map(path -> UserError.reading("--data", () -> test(path, out))).orElse(List.of());
+
+    return explained(
+        () ->
+            Continuation.network(
+                Continuation.settings(draft, earlier, inCoalition),
+                earlier,
+                link,
+                trained.mask(),
+                found));
+  }
+
+  /** Returns the classes that the model does not know. Their samples count as mistakes. */
+  private List<String> test(Path path, PrintWriter out) {
+    if (!earlier.isComputable()) {
+      out.println("Coppice has no layers for its network, so it cannot test it on --data.");
+      return List.of();
+    }
+    DataSpec spec = earlier.dataSpec();
+    Dataset data = Datasets.open(path, Split.TEST, spec.label()).labelled();
+    IntPredicate isKnown =
+        i -> spec.target().isPresent() || spec.classes().contains(data.className(i));
+    int[] known = IntStream.range(0, data.size()).filter(isKnown).toArray();
+    double now = known.length == 0 ? 0 : score(data.subset(known)) * known.length / data.size();
+    Optional<Double> before = round.verdict().filter(Verdict::isJudged).map(Verdict::accuracy);
+    out.printf(
+        "Its %s is %s on %s (%s); in its run it was %s.%n",
+        spec.target().isPresent() ? "R²" : "accuracy",
+        Figures.decimals(now, 4),
+        path,
+        Figures.count(data.size(), "sample"),
+        before.map(score -> Figures.decimals(score, 4)).orElse("not measured"));
+    if (before.filter(score -> score > 0 && now < score / 2).isPresent()) {
+      out.println(
+          "That is less than half. A new model will probably be better: start without --from.");
+    }
+    List<String> unknown =
+        IntStream.range(0, data.size())
+            .filter(isKnown.negate())
+            .mapToObj(data::className)
+            .distinct()
+            .sorted(Comparator.comparing(String::length).thenComparing(name -> name))
+            .toList();
+    if (!unknown.isEmpty()) {
+      out.printf("New classes: %s.%n", Figures.list(unknown, 10));
+    }
+    return unknown;
+  }
+
+  private double score(Dataset data) {
+    try (Evaluator evaluator = new Evaluator(earlier.architecture(), earlier.loss())) {
+      var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.fit(data));
+      return result.answers() instanceof NumberAnswers numbers
+          ? numbers.r2().orElse(0)
+          : result.accuracy();
+    }
+  }
+
+  /** Names the initial weights in a definition, and returns them like {@link RunDraft#weights}. */
+  IntFunction<List<CheckpointShard>> addWeights(TrainingRun run) {
+    float[] weights = explained(() -> ContinuedModel.parameters(earlier, trained, run));
+    run.setModel(
+        ContinuedModel.toLog(earlier, link, run.getArchitecture().getClasses(), _ -> weights));
+    return partitions -> InitialModel.toLog(RunDefinition.of(run, 0), weights, partitions);
+  }
+
+  private <T> T explained(Supplier<T> step) {
+    try {
+      return step.get();
+    } catch (IllegalArgumentException e) {
+      throw UserError.badInput(
+          e,
+          "The model of run %s does not fit (%s): start without --from.",
+          earlier.id(),
+          e.getMessage());
+    }
+  }
+}

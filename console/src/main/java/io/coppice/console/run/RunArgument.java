@@ -1,0 +1,59 @@
+package io.coppice.console.run;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunView;
+import java.util.List;
+import picocli.CommandLine.Parameters;
+
+/** The run of a command. */
+final class RunArgument {
+
+  private static final int NAMED_AT_MOST = 8;
+
+  @Parameters(arity = "0..1", paramLabel = "RUN")
+  private String runId;
+
+  /**
+   * Finds the run.
+   *
+   * @throws UserError if there is none, or several are unfinished
+   */
+  RunDefinition find(Log log) {
+    return find(log, runId);
+  }
+
+  static RunDefinition find(Log log, String runId) {
+    List<RunDefinition> runs = log.runs();
+    if (runs.isEmpty()) {
+      throw UserError.notYet("The log has no run yet: 'coppice run start' defines one.");
+    }
+    if (runId != null) {
+      return runs.stream()
+          .filter(run -> run.id().equals(runId))
+          .findFirst()
+          .orElseThrow(
+              () ->
+                  UserError.badInput(
+                      "There is no run " + runId + "; choose from " + names(runs) + "."));
+    }
+    List<RunDefinition> unfinished =
+        runs.size() == 1
+            ? runs
+            : RunView.of(log, runs).stream()
+                .filter(view -> view.finished().isEmpty())
+                .map(RunView::run)
+                .toList();
+    if (unfinished.size() > 1) {
+      throw UserError.badInput("Several runs are unfinished; name one: " + names(unfinished) + ".");
+    }
+    return unfinished.isEmpty() ? runs.getLast() : unfinished.getFirst();
+  }
+
+  /** The newest runs, newest first. */
+  private static String names(List<RunDefinition> runs) {
+    return Figures.list(runs.reversed().stream().map(RunDefinition::id).toList(), NAMED_AT_MOST);
+  }
+}

@@ -1,0 +1,40 @@
+package io.coppice.console.run;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import io.coppice.console.common.LogOption;
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.console.common.Subcommand;
+import io.coppice.run.view.RunJson;
+import io.coppice.run.view.RunView;
+import java.util.List;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code coppice run list}. */
+@Command(name = "list", mixinStandardHelpOptions = true)
+final class RunListCommand extends Subcommand {
+
+  @ArgGroup(exclusive = true)
+  private LogOption.Either log = new LogOption.Either();
+
+  @Option(names = "--json")
+  private boolean json;
+
+  @Override
+  protected void execute() throws Exception {
+    try (OpenLog open = log.open()) {
+      List<RunView> runs = RunView.of(open.log(), open.log().runs()).reversed();
+      if (json) {
+        ArrayNode list = new ObjectMapper().createArrayNode();
+        runs.forEach(run -> list.add(RunJson.of(run)));
+        out.println(list.toPrettyString());
+      } else if (runs.isEmpty()) {
+        out.println("The log has no run yet.");
+      } else {
+        new StatusText(out).print(runs);
+      }
+    }
+  }
+}

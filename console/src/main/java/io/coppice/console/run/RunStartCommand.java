@@ -1,0 +1,246 @@
+package io.coppice.console.run;
+
+import io.coppice.console.common.CoalitionDefaults;
+import io.coppice.console.common.RunOptions;
+import io.coppice.console.common.Subcommand;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.Split;
+import io.coppice.relay.Coalition;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.DataDefaults.Choice;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.SettingsText;
+import io.coppice.run.log.Log;
+import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.Shell;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.Protection;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.Failures;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.service.ClusterOptions;
+import io.coppice.service.StopSignal;
+import io.coppice.service.TopicOptions;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntFunction;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code coppice run start}. */
+@Command(name = "start", mixinStandardHelpOptions = true, modelTransformer = RunOptions.class)
+final class RunStartCommand extends Subcommand {
+
+  private static final DateTimeFormatter NEW_ID =
+      DateTimeFormatter.ofPattern("'run-'yyyyMMdd-HHmmss");
+
+  @Option(names = "--run", paramLabel = "ID")
+  private String runId;
+
+  @Option(names = "--data", paramLabel = "PATH")
+  private Path data;
+
+  @Option(names = "--from", paramLabel = "RUN")
+  private String from;
+
+  @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  private Path directory;
+
+  @Option(names = "--if-absent")
+  private boolean ifAbsent;
+
+  @Option(names = "--watch")
+  private boolean watch;
+
+  @Option(names = "--dry-run")
+  private boolean dryRun;
+
+  @ArgGroup(exclusive = false, heading = "%nCluster:%n", order = 10)
+  private ClusterOptions cluster = new ClusterOptions();
+
+  @Mixin private TopicOptions topics;
+
+  /** What a person should know about the data. */
+  private final List<String> notes = new ArrayList<>();
+
+  /** Settings that follow from the data. */
+  private List<Choice> choices = List.of();
+
+  @Override
+  protected void execute() throws Exception {
+    RunDraft draft = RunOptions.draft(spec).orElse("privacy", "true");
+    Optional<Coalition> coalition = Coalition.find(directory);
+    if (runId != null) {
+      draft.option("--run", "run", runId);
+    }
+    if (coalition.isPresent() && !dryRun && !coalition.get().partners().all().isEmpty()) {
+      CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
+    }
+    NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
+    if (next != null && data == null) { // a cron job names no file
+      data =
+          coalition
+              .flatMap(own -> own.testData(next.earlierId()))
+              .filter(Files::exists)
+              .orElse(null);
+    }
+    if (next != null) {
+      draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
+    }
+    if (coalition.isPresent()) {
+      draft = CoalitionDefaults.of(draft, coalition.get(), notes::add);
+    }
+    if (next == null) {
+      draft = data == null ? DataDefaults.ofModel(draft) : suit(draft);
+    }
+    Set<String> lost = new HashSet<>();
+    if (coalition.isPresent()) {
+      coalition.get().partners().lost().values().forEach(lost::addAll);
+    }
+    TrainingRun run =
+        draft
+            .complete()
+            .setRunId(
+                draft
+                    .runId()
+                    .orElseGet(
+                        () ->
+                            next == null
+                                ? LocalDateTime.now().format(NEW_ID)
+                                : next.id(lost, notes::add)))
+            .setCreatedAt(Instant.now())
+            .build();
+    if (ifAbsent && draft.runId().isEmpty()) {
+      throw UserError.badInput(
+          "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
+    }
+    var weights = next == null ? draft.weights(run) : next.addWeights(run);
+    notes.forEach(out::println);
+    DataDefaults.explain(choices, draft, out);
+    if (RunDefinition.hasNoise(run)) {
+      tellOfNoise(RunDefinition.of(run, 0), next);
+    }
+    if (dryRun) {
+      out.println("The definition is valid:");
+      describe(run);
+      return;
+    }
+    checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
+    Log log = Log.of(cluster.config());
+    if (coalition.isPresent()
+        && data != null
+        && ImportedNetwork.isComputable(run)
+        && log.find(Optional.of(run.getRunId())).isEmpty()) {
+      coalition.get().testOn(run.getRunId(), data);
+      out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data);
+    }
+    try (StopSignal stop = new StopSignal()) {
+      RunDefinition defined = define(log, weights, run);
+      if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
+        out.printf(
+            "The run is finished. To get its model:%n  %s model export %s --out model.onnx%s%n",
+            Shell.coppice(), defined.id(), cluster.given());
+      } else if (watch) {
+        out.println();
+        RunWatchCommand.watch(log, defined, stop, cluster.given(), out);
+      } else {
+        out.printf(
+            "%nTo watch it:%n  %s run watch %s%s%n",
+            Shell.coppice(), defined.id(), cluster.given());
+      }
+    }
+  }
+
+  /** Adds settings that follow from the operator's own data, which may be that of one partner. */
+  private RunDraft suit(RunDraft draft) {
+    Dataset found =
+        UserError.reading(
+            "--data", () -> Datasets.open(data, Split.TRAIN, DataDefaults.label(draft)).labelled());
+    Dataset own = DataDefaults.shaped(found, draft);
+    Proposal proposal = UserError.reading("--data", own::proposal);
+    RunDraft suited = DataDefaults.of(draft, own, proposal.spec());
+    DataDefaults.checkCanPublish("--data", own);
+    notes.addAll(own.notes());
+    notes.addAll(proposal.notes());
+    if (DataDefaults.exist(own, own.size())) {
+      choices =
+          DataDefaults.training(own, own.size(), own.size()).stream()
+              .filter(choice -> DataDefaults.isOpen(choice, draft))
+              .toList();
+      for (Choice choice : choices) {
+        suited = suited.orElse(choice.key(), choice.value());
+      }
+    }
+    return suited;
+  }
+
+  private void tellOfNoise(RunDefinition run, NextRun next) {
+    Protection.of(run, next == null ? List::of : next::runs).promise().forEach(out::println);
+    double cost = RecordPrivacy.cost(run.definition().getPrivacy().getEpsilon());
+    out.printf(
+        "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one.%n%n",
+        Figures.count((long) (RecordPrivacy.cost(8) / cost), "run"));
+  }
+
+  /** Some clusters allow only small records. */
+  private static void checkFits(RunDefinition run, Sizing topics) {
+    if (run.largestRecord() > topics.recordBytes()) {
+      throw UserError.badInput(
+          "The run needs records of %s: a bit for each of %s weights, but the topics of"
+              + " this cluster take at most %s (max.message.bytes); raise that.",
+          Figures.bytes(run.largestRecord()),
+          Figures.count(run.layout().size()),
+          Figures.bytes(topics.recordBytes()));
+    }
+  }
+
+  private RunDefinition define(Log log, IntFunction<List<CheckpointShard>> weights, TrainingRun run)
+      throws InterruptedException {
+    Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
+    if (existing.isPresent()) {
+      accept(existing.get(), run);
+      out.printf("Run %s already exists with this definition.%n", run.getRunId());
+      return existing.get();
+    }
+    RunDefinition defined = log.define(run, weights);
+    out.printf("Run %s is defined.%n", defined.id());
+    describe(run);
+    out.printf(
+        "%nIt starts when %d agents have joined.%n", run.getParticipation().getExpectedAgents());
+    return defined;
+  }
+
+  /** Checks that an existing run has the same definition. */
+  private void accept(RunDefinition existing, TrainingRun run) {
+    if (!ifAbsent) {
+      throw UserError.badInput(
+          "Run %s already exists: choose another id with --run, or add --if-absent to keep it.",
+          existing.id());
+    }
+    Failures.throwIf(
+        SettingsText.difference(existing.definition(), run),
+        difference ->
+            UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
+  }
+
+  private void describe(TrainingRun run) {
+    SettingsText.description(run).forEach((label, text) -> out.printf("  %-12s%s%n", label, text));
+  }
+}

@@ -1,0 +1,40 @@
+package io.coppice.console.run;
+
+import io.coppice.console.common.LogOption;
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.console.common.Subcommand;
+import io.coppice.run.view.OpenRound;
+import io.coppice.run.view.RunJson;
+import io.coppice.run.view.RunView;
+import java.time.Instant;
+import java.util.Optional;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code coppice run status}. */
+@Command(name = "status", mixinStandardHelpOptions = true)
+final class RunStatusCommand extends Subcommand {
+
+  @Mixin private RunArgument run;
+
+  @ArgGroup(exclusive = true)
+  private LogOption.Either log = new LogOption.Either();
+
+  @Option(names = "--json")
+  private boolean json;
+
+  @Override
+  protected void execute() throws Exception {
+    try (OpenLog open = log.open();
+        RunView view = new RunView(open.log(), run.find(open.log())).readHistory()) {
+      Optional<OpenRound> round = OpenRound.read(open.log(), view);
+      if (json) {
+        out.println(RunJson.of(view, round).toPrettyString());
+      } else {
+        new StatusText(out).print(view, round, Instant.now());
+      }
+    }
+  }
+}

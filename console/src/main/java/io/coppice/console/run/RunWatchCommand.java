@@ -1,0 +1,55 @@
+package io.coppice.console.run;
+
+import io.coppice.console.common.Subcommand;
+import io.coppice.page.terminal.RunDisplay;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Shell;
+import io.coppice.run.view.RunStatus;
+import io.coppice.run.view.RunView;
+import io.coppice.service.ClusterOptions;
+import io.coppice.service.StopSignal;
+import java.io.PrintWriter;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** {@code coppice run watch}. */
+@Command(name = "watch", mixinStandardHelpOptions = true)
+final class RunWatchCommand extends Subcommand {
+
+  @Mixin private RunArgument run;
+
+  @ArgGroup(exclusive = false)
+  private ClusterOptions cluster = new ClusterOptions();
+
+  @Override
+  protected void execute() throws Exception {
+    try (StopSignal stop = new StopSignal()) {
+      Log log = stop.untilThere(err, cluster::open);
+      RunDefinition found = stop.untilThere(err, () -> run.find(log));
+      watch(log, found, stop, cluster.given(), out);
+    }
+  }
+
+  /**
+   * Watches a run until it is finished or the user interrupts.
+   *
+   * @param options of the cluster, to print the command that watches again
+   */
+  static void watch(Log log, RunDefinition run, StopSignal stop, String options, PrintWriter out) {
+    try (RunView view = new RunView(log, run)) {
+      RunDisplay.watch(view, stop::isGiven, out);
+      if (view.finished().isPresent()) {
+        out.printf("Run %s is finished.%n", run.id());
+      } else if (view.standing() == RunView.Standing.VOID) {
+        RunStatus status = RunStatus.of(view);
+        out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());
+      } else {
+        out.printf(
+            "%nRun %s continues. To watch it again:%n  %s run watch %s%s%n",
+            run.id(), Shell.coppice(), run.id(), options);
+      }
+    }
+  }
+}

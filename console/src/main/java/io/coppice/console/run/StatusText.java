@@ -1,0 +1,109 @@
+package io.coppice.console.run;
+
+import static io.coppice.run.user.Figures.clock;
+import static io.coppice.run.user.Figures.decimals;
+
+import io.coppice.console.common.TextTable;
+import io.coppice.run.draft.SettingsText;
+import io.coppice.run.user.Figures;
+import io.coppice.run.view.OpenRound;
+import io.coppice.run.view.RunStatus;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.StatusLine;
+import io.coppice.run.view.Verdict;
+import io.coppice.schemas.RoundOpened;
+import java.io.PrintWriter;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+
+/** The state of runs in a terminal: a table of all, or one run on a screen. */
+public record StatusText(PrintWriter out) {
+
+  private static final int NAMED_AT_MOST = 12;
+
+  /** Prints a table. The runs' logs must be read. */
+  public void print(List<RunView> runs) {
+    TextTable table =
+        new TextTable(2, "run", "state", "round", "agents", "density", "accuracy", "defined (UTC)");
+    for (RunView run : runs) {
+      int expected = run.run().definition().getParticipation().getExpectedAgents();
+      table.row(
+          run.run().id(),
+          run.standing(),
+          (run.lastClosedRound() + 1) + "/" + (run.run().lastRound() + 1),
+          run.agents().size() + "/" + expected,
+          run.mask().map(mask -> decimals(mask.density(), 4)).orElse("-"),
+          run.newestVerdict().map(StatusText::score).orElse("-"),
+          time(Instant.ofEpochMilli(run.run().since())));
+    }
+    table.print(out);
+  }
+
+  /** The accuracy; where that is not what counts, another figure with its name. */
+  private static String score(Verdict verdict) {
+    if (!verdict.isJudged()) {
+      return "-";
+    }
+    String score = decimals(verdict.score(), 4);
+    return verdict.scoreName().equals("accuracy") ? score : verdict.scoreName() + " " + score;
+  }
+
+  private static String time(Instant time) {
+    return time.toString().substring(0, 19).replace('T', ' ');
+  }
+
+  /**
+   * Prints one run.
+   *
+   * @param run with its log read
+   * @param now the current time
+   */
+  public void print(RunView run, Optional<OpenRound> open, Instant now) {
+    RunStatus status = RunStatus.of(run);
+    out.println("Run %s %s. %s".formatted(run.run().id(), status.doing(), status.next()).strip());
+    out.println();
+    SettingsText.description(run.run().definition()).forEach(this::line);
+    run.protection().promise().forEach(sentence -> line("noise", sentence));
+    out.println();
+    line("defined", time(Instant.ofEpochMilli(run.run().since())) + " UTC");
+    run.finished().ifPresent(end -> line("finished", time(end.getFinishedAt()) + " UTC"));
+    line(
+        "rounds", run.lastClosedRound() + 1 + " of " + (run.run().lastRound() + 1) + " are closed");
+    names("joined", run.agents());
+    status.versions().forEach((version, agents) -> line("version", version + ": " + agents));
+    StatusLine.of(run).forEach(line -> line(line.label(), line.text()));
+    open.ifPresent(round -> print(round, now));
+    if (!run.seal().isEmpty()) {
+      String of = run.finished().isPresent() ? "" : " of " + Figures.round(run.lastClosedRound());
+      line("seal", run.seal() + of);
+    }
+  }
+
+  private void line(String label, String text) {
+    out.printf("%-12s%s%n", label, text);
+  }
+
+  private void names(String label, Collection<String> names) {
+    if (!names.isEmpty()) {
+      line(label, names.size() + ": " + Figures.list(names, NAMED_AT_MOST));
+    }
+  }
+
+  private void print(OpenRound open, Instant now) {
+    RoundOpened round = open.round();
+    double age = (now.toEpochMilli() - round.getOpenedAt().toEpochMilli()) / 1e3;
+    double left = (round.getDeadlineAt().toEpochMilli() - now.toEpochMilli()) / 1e3;
+    line(
+        "open",
+        "%s for %s, %s"
+            .formatted(
+                Figures.round(round.getRound()),
+                clock(Math.max(0, age)),
+                left > 0 ? "deadline in " + clock(left) : "past its deadline by " + clock(-left)));
+    names("reported", open.reported());
+    names("rejected", open.rejected());
+    names("waits for", open.missing());
+  }
+}

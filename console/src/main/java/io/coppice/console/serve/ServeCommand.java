@@ -1,0 +1,31 @@
+package io.coppice.console.serve;
+
+import io.coppice.console.common.LogOption;
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.console.common.Subcommand;
+import io.coppice.service.StopSignal;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code coppice serve}: opens the log of a demo to other tools. */
+@Command(name = "serve", mixinStandardHelpOptions = true, showDefaultValues = true)
+public final class ServeCommand extends Subcommand {
+
+  @Mixin private LogOption.Directory directory;
+
+  @Option(names = "--port", paramLabel = "N", defaultValue = "9092")
+  private int port;
+
+  @Override
+  protected void execute() throws Exception {
+    try (StopSignal stop = new StopSignal();
+        OpenLog log = LogOption.open("--dir", directory.dir, port)) {
+      out.printf(
+          "Kafka at %s, schema registry at %s%n",
+          log.log().cluster().bootstrapServers(), log.log().cluster().registryUrl());
+      out.printf("Ctrl-C ends it.%n");
+      stop.await();
+    }
+  }
+}
