@@ -53,6 +53,7 @@
     <compiler.checks>-XepDisableAllWarnings</compiler.checks>
 
     <avro.version>1.12.2</avro.version>
+    <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
     <fastcsv.version>4.1.0</fastcsv.version>
     <fastexcel.version>0.19.0</fastexcel.version>
@@ -392,6 +393,11 @@
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>
         <version>${assertj.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.tngtech.archunit</groupId>
+        <artifactId>archunit</artifactId>
+        <version>${archunit.version}</version>
       </dependency>
       <dependency>
         <groupId>net.jqwik</groupId>

@@ -1,0 +1,2 @@
+/** Metrics about runs, rounds and shards. They never influence a result. */
+package io.coppice.aggregator.observe;

@@ -1,0 +1,2 @@
+/** Measures aggregation, keepers, models and the relay. docs/performance.md has the results. */
+package io.coppice.benchmarks;

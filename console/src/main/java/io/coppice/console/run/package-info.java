@@ -1,0 +1,2 @@
+/** The command {@code run}. It starts, shows, steers and archives runs. */
+package io.coppice.console.run;

@@ -1,0 +1,2 @@
+/** Writes trained models as ONNX or C. Pruned units are left out of the files. */
+package io.coppice.learning.export;
