@@ -32,7 +32,7 @@ public final class Lineage {
     if (!earlier.isPrivate()) {
       return Optional.of(sentence(run, "that run is open, so anybody may have made its weights"));
     }
-    if (earlier.hasNoise()) {
+    if (earlier.hasDifferentialPrivacy()) {
       return Optional.of(
           sentence(
               run, "that run had noise, so partners accepted any weights; keep privacy.epsilon"));

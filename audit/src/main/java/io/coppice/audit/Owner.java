@@ -45,7 +45,9 @@ public final class Owner {
     Set<Partner> all = run.partners();
     Optional<Objection> partners =
         objection(
-            run, all, run.hasNoise() ? agreements.toRunWithNoise(all) : agreements.toRun(all));
+            run,
+            all,
+            run.hasDifferentialPrivacy() ? agreements.toRunWithNoise(all) : agreements.toRun(all));
     Optional<Objection> first = fromMemory(run).or(() -> partners);
     return first.isPresent() ? first : toDefinition(log, run);
   }
@@ -76,7 +78,7 @@ public final class Owner {
     return fromMemory(run)
         .or(
             () ->
-                run.hasNoise()
+                run.hasDifferentialPrivacy()
                     ? Optional.empty()
                     : objection(run, partners, agreements.toSum(partners)));
   }
@@ -98,7 +100,7 @@ public final class Owner {
     TrainingRun definition = run.definition();
     boolean isComputed =
         consent.definition().isEmpty()
-            && !run.hasNoise()
+            && !run.hasDifferentialPrivacy()
             && definition.getModel() != null
             && definition.getModel().getFrom() != null;
     Optional<String> fault =

@@ -281,7 +281,7 @@ public final class RunVerifier {
         summed = sums.verify(RoundEvidence.of(round, shape, contributed));
         aggregatesDigest = summed.digest();
         voided = summed.voided();
-        if (run.hasNoise() && voided == 0) {
+        if (run.hasDifferentialPrivacy() && voided == 0) {
           noise.add(run, closed, summed.shards());
         }
         checkpoints.verifyPositions(round.round(), summed.firstOffsets());

@@ -87,7 +87,7 @@ public class ModelBenchmark {
     inference = Network.forInference(architecture.stack(), 1, KernelPolicy.USUAL);
     inference.load(model, mask);
     sample = new float[samples.imageSize()];
-    samples.copyImage(0, sample, 0);
+    samples.copySample(0, sample, 0);
     logits = new float[architecture.classes()];
 
     importance = new float[model.length];

@@ -18,7 +18,7 @@ final class OnnxRuntime {
   static float[][] logits(Path onnx, Dataset data) throws OrtException {
     float[] images = new float[data.size() * data.imageSize()];
     for (int i = 0; i < data.size(); i++) {
-      data.copyImage(i, images, i * data.imageSize());
+      data.copySample(i, images, i * data.imageSize());
     }
     OrtEnvironment runtime = OrtEnvironment.getEnvironment();
     long[] shape = {data.size(), 1, 28, 28};

@@ -46,6 +46,6 @@ public record AgentData(
       return Anonymity.withoutWildValues(fitted);
     }
     Dataset chosen = privately.apply(fitted);
-    return run.hasNoise() ? chosen : Anonymity.protect(chosen);
+    return run.hasDifferentialPrivacy() ? chosen : Anonymity.protect(chosen);
   }
 }

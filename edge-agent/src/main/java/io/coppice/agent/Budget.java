@@ -75,7 +75,7 @@ public final class Budget {
     }
   }
 
-  private record Rounds(double cost, long count) {}
+  private record Rounds(double muSquared, long count) {}
 
   private final Path file;
   private final Supplier<Optional<Limit>> limit;
@@ -95,14 +95,15 @@ public final class Budget {
    * @throws RefusedException if the owner does not allow the run
    */
   void reserve(RunDefinition run, Predicate<String> isOver) {
-    checkHasNoise(run);
-    if (run.hasNoise()) {
+    checkDifferentialPrivacy(run);
+    if (run.hasDifferentialPrivacy()) {
       Key own = new Key(run, RESERVED);
       change(
           run,
           lines -> {
             lines.keySet().removeIf(key -> key.keepers.equals(RESERVED) && isOver.test(key.run));
-            lines.putIfAbsent(own, new Rounds(RecordPrivacy.costOfRound(run), run.lastRound() + 1));
+            lines.putIfAbsent(
+                own, new Rounds(RecordPrivacy.muSquaredPerRound(run), run.lastRound() + 1));
           });
     }
   }
@@ -110,8 +111,8 @@ public final class Budget {
   /**
    * @throws RefusedException if a run has no noise, and the owner wants it in every run
    */
-  void checkHasNoise(RunDefinition run) {
-    if (!run.hasNoise() && limit.get().filter(Limit::always).isPresent()) {
+  void checkDifferentialPrivacy(RunDefinition run) {
+    if (!run.hasDifferentialPrivacy() && limit.get().filter(Limit::always).isPresent()) {
       throw refusal("Run %s has no privacy.epsilon, and you want noise in every run.", run.id());
     }
   }
@@ -124,14 +125,15 @@ public final class Budget {
   void spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
     List<?> keys = run.keepers().stream().map(name -> keepers.get(name).getX25519()).toList();
     Key own = new Key(run, Digests.hex(ContentDigest.ofValues("Keepers", keys)));
-    double cost = RecordPrivacy.costOfRound(run);
+    double muSquared = RecordPrivacy.muSquaredPerRound(run);
     change(
         run,
         lines -> {
-          long spent = Math.max(round + 1, lines.getOrDefault(own, new Rounds(cost, 0)).count);
-          lines.put(own, new Rounds(cost, spent));
+          long spent = Math.max(round + 1, lines.getOrDefault(own, new Rounds(muSquared, 0)).count);
+          lines.put(own, new Rounds(muSquared, spent));
           lines.put(
-              new Key(run, RESERVED), new Rounds(cost, Math.max(0, run.lastRound() + 1 - spent)));
+              new Key(run, RESERVED),
+              new Rounds(muSquared, Math.max(0, run.lastRound() + 1 - spent)));
         });
   }
 
@@ -146,7 +148,8 @@ public final class Budget {
           (key, rounds) ->
               text.append(
                   "%s %s %s %s %s\n"
-                      .formatted(key.run, key.definition, key.keepers, rounds.cost, rounds.count)));
+                      .formatted(
+                          key.run, key.definition, key.keepers, rounds.muSquared, rounds.count)));
       WholeFile.writeSecret(file, text.toString().getBytes(UTF_8));
     } catch (IOException e) {
       throw refusal(
@@ -181,7 +184,8 @@ public final class Budget {
                         "Run %s waits: you have not set a limit for epsilon.",
                         run.id()))
             .epsilon();
-    double all = lines.values().stream().mapToDouble(rounds -> rounds.cost * rounds.count).sum();
+    double all =
+        lines.values().stream().mapToDouble(rounds -> rounds.muSquared * rounds.count).sum();
     if (RecordPrivacy.epsilon(all, RecordPrivacy.DELTA) > allowed * (1 + 1e-9)) {
       List<String> others =
           lines.keySet().stream()
@@ -192,7 +196,8 @@ public final class Budget {
       throw refusal(
           "Run %s needs epsilon %s%s, and you allow %s (--max-epsilon).",
           run.id(),
-          RecordPrivacy.epsilonText(RecordPrivacy.cost(run.definition().getPrivacy().getEpsilon())),
+          RecordPrivacy.epsilonText(
+              RecordPrivacy.muSquared(run.definition().getPrivacy().getEpsilon())),
           others.isEmpty()
               ? ""
               : ". Together with "

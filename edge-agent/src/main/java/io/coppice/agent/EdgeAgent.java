@@ -309,7 +309,7 @@ public final class EdgeAgent extends Supervised.Work {
       refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
     }
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
-    identity.budget().ifPresent(budget -> budget.checkHasNoise(run));
+    identity.budget().ifPresent(budget -> budget.checkDifferentialPrivacy(run));
   }
 
   private boolean hasEnded(String runId) {
@@ -338,7 +338,7 @@ public final class EdgeAgent extends Supervised.Work {
       // Not sooner: a run that waits for the owner would keep the budget from others.
       identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
       AgentData fitted = own.fit(run);
-      if (run.hasNoise()) {
+      if (run.hasDifferentialPrivacy()) {
         // Noise does not hide a refusal, so none may depend on the values of records.
         LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
       } else if (run.isPrivate()) {
@@ -523,7 +523,7 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void submit(ClientUpdate update) throws InterruptedException {
-    if (run.hasNoise()) {
+    if (run.hasDifferentialPrivacy()) {
       identity.budget().ifPresent(budget -> budget.spend(run, keepers, update.round()));
     }
     UpdateRecords records = records(update);

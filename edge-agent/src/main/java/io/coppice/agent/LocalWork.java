@@ -95,7 +95,7 @@ final class LocalWork implements AutoCloseable {
    *     runs, where all count the same
    */
   ClientUpdate train(RunModel model, boolean upload, TimeLimit limit) throws InterruptedException {
-    if (run.hasNoise()) {
+    if (run.hasDifferentialPrivacy()) {
       steps = training.getLocalSteps(); // its one step is never cut short
       return device.train(run, trainer -> RecordWork.train(run, model, data.train(), trainer));
     }

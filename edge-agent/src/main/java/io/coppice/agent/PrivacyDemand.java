@@ -24,7 +24,7 @@ public record PrivacyDemand(Owner owner, List<String> keepers) {
    * @throws RefusedException if the run does not read the data in the usual way
    */
   static void checkReading(RunDefinition run, Outline usual) {
-    List<String> differences = usual.differences(run.dataSpec(), !run.hasNoise());
+    List<String> differences = usual.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
     if (!differences.isEmpty()) {
       throw new RefusedException(
           AbsenceReason.CONSENT,

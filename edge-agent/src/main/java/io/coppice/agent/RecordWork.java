@@ -23,7 +23,7 @@ final class RecordWork {
     int round = model.nextRound();
     RecordSum sum =
         RecordSum.of(
-            trainer, data, model.parameters(), model.mask(), RecordPrivacy.reach(run, round));
+            trainer, data, model.parameters(), model.mask(), RecordPrivacy.sensitivity(run, round));
     double unit = FixedPoint.deltaUnit(run);
     long most = (long) (run.definition().getPrivacy().getRange() / unit);
     float[] delta = new float[sum.numbers().length];

@@ -89,7 +89,7 @@ class DeviceDataTest {
     Set<String> images = new HashSet<>();
     float[] image = new float[data.imageSize()];
     for (int i = 0; i < data.size(); i++) {
-      data.copyImage(i, image, 0);
+      data.copySample(i, image, 0);
       images.add(data.label(i) + Arrays.toString(image));
     }
     return images;

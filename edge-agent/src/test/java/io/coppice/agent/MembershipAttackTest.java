@@ -125,7 +125,7 @@ class MembershipAttackTest {
       right += (evidence > 0) == isIn ? 1 : 0;
       rightWithHalf += (evidenceWithHalf > 0) == isIn ? 1 : 0;
     }
-    double promised = RecordPrivacy.rightGuesses(RecordPrivacy.cost(8));
+    double promised = RecordPrivacy.rightGuesses(RecordPrivacy.muSquared(8));
     assertThat(promised).isCloseTo(0.7976, within(1e-4));
     assertThat((double) right / RUNS).isCloseTo(promised, within(LUCK));
     assertThat((double) rightWithHalf / RUNS).isGreaterThan(promised + LUCK);

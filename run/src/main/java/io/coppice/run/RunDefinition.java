@@ -174,12 +174,12 @@ public record RunDefinition(
   }
 
   /** Whether noise protects single records: differential privacy. */
-  public boolean hasNoise() {
-    return hasNoise(definition);
+  public boolean hasDifferentialPrivacy() {
+    return hasDifferentialPrivacy(definition);
   }
 
   /** Whether a definition has {@code privacy.epsilon}. */
-  public static boolean hasNoise(TrainingRun run) {
+  public static boolean hasDifferentialPrivacy(TrainingRun run) {
     return run.getPrivacy() != null && run.getPrivacy().getEpsilon() != null;
   }
 
@@ -246,7 +246,10 @@ public record RunDefinition(
    * @throws DataFormatException if the data does not fit
    */
   public Dataset fitToTrain(Dataset data) {
-    return fit(hasNoise() ? data::fitByRecord : isPrivate() ? data::fitPrivately : data::fit);
+    return fit(
+        hasDifferentialPrivacy()
+            ? data::fitByRecord
+            : isPrivate() ? data::fitPrivately : data::fit);
   }
 
   private Dataset fit(BiFunction<DataSpec, Shape, Dataset> fitting) {

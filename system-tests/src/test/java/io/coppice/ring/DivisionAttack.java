@@ -51,7 +51,7 @@ final class DivisionAttack {
         .filter(
             image -> {
               float[] wanted = new float[pixels];
-              images.copyImage(image, wanted, 0);
+              images.copySample(image, wanted, 0);
               return IntStream.range(0, bias.size())
                   .filter(neuron -> update[bias.offset() + neuron] != 0)
                   .anyMatch(

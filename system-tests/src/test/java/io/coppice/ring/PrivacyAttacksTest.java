@@ -291,7 +291,7 @@ class PrivacyAttacksTest {
     return IntStream.range(0, images.size())
         .mapToDouble(
             i -> {
-              images.copyImage(i, image, 0);
+              images.copySample(i, image, 0);
               return mean(image);
             })
         .sorted()

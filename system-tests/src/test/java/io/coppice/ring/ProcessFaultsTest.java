@@ -315,7 +315,7 @@ class ProcessFaultsTest {
     try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
       agent.play(TestRuns.RECONFIGURE_EVERY);
       Line.Condition line = holdCommit(ProcessRing.PRUNING, agent);
-      JavaProcess killed = ring.keeperOf(run);
+      JavaProcess killed = ring.pruningServiceOf(run);
       LogPosition aborted;
       try (RunLog written = ring.uncommitted(run)) {
         written.readOn();
@@ -342,7 +342,7 @@ class ProcessFaultsTest {
       agent.play(1);
       agent.awaitOthers();
       restart(ring.coordinatorOf(run));
-      restart(ring.keeperOf(run));
+      restart(ring.pruningServiceOf(run));
       restart(ring.victim());
 
       assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 3);

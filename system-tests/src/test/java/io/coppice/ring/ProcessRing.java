@@ -253,7 +253,7 @@ final class ProcessRing extends Ring {
   }
 
   /** The pruning service that looks after a run. */
-  JavaProcess keeperOf(RunDefinition run) {
+  JavaProcess pruningServiceOf(RunDefinition run) {
     return named(
         pruning,
         ownerOf(

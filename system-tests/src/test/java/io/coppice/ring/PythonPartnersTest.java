@@ -149,7 +149,7 @@ class PythonPartnersTest {
     RunLog log = finish(run);
 
     // Three keepers' noise in a mean of three updates. Most values have little else.
-    double expected = 0.1 / Math.sqrt(RecordPrivacy.costOfRound(run) * 3);
+    double expected = 0.1 / Math.sqrt(RecordPrivacy.muSquaredPerRound(run) * 3);
     float[] means = new float[run.layout().size()];
     Encoding.FLOAT32.decode(log.aggregates().getLast().getValues(), means, 0, means.length);
     assertThat(IntStream.range(0, means.length).filter(i -> Math.abs(means[i]) < expected).count())

@@ -223,7 +223,7 @@ final class AuditVerifyCommand extends Subcommand {
             ? "Not proved: accuracy, and the honesty of agents and keepers. Nobody can check a"
                 + " single update."
             : "Not proved: accuracy and losses. Agents and the pruning service report them.");
-    if (run.hasNoise()) {
+    if (run.hasDifferentialPrivacy()) {
       protection.ofModel().forEach(out::println);
       out.println(
           "Not proved: that agents have limited each record, and keepers have added noise.");

@@ -152,7 +152,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
 
   private void printChannels(Dataset data, DataSpec spec) {
     float[] first = new float[data.imageSize()];
-    data.copyImage(0, first, 0);
+    data.copySample(0, first, 0);
     out.println();
     TextTable table = new TextTable(1, "feature", "mean", "deviation", "first sample");
     for (int f = 0; f < Math.min(data.channels(), MOST_LINES); f++) {

@@ -13,7 +13,7 @@ final class TextPicture {
 
   static void print(Dataset data, int image, PrintWriter out) {
     float[] pixels = new float[data.imageSize()];
-    data.copyImage(image, pixels, 0);
+    data.copySample(image, pixels, 0);
     int plane = data.height() * data.width();
     double step = Math.max(1, (double) data.width() / COLUMNS);
     float least = Float.MAX_VALUE;

@@ -121,7 +121,7 @@ public final class Questions {
         .filter(state -> !sets.isLost(state.run().id()))
         .filter(
             state ->
-                !state.run().hasNoise()
+                !state.run().hasDifferentialPrivacy()
                     || !sets.retired(state.run().partners()).isEmpty()
                     || !sets.toRunWithNoise(state.run().partners()).orElse(false))
         .flatMap(state -> Stream.concat(Stream.of(state.run().partners()), summed(state).stream()));
@@ -202,7 +202,10 @@ public final class Questions {
         || home.limit().isPresent()
         || runs.stream()
             .noneMatch(
-                run -> run.hasNoise() && isOwn(run.partners()) && !log.state(run).isOver())) {
+                run ->
+                    run.hasDifferentialPrivacy()
+                        && isOwn(run.partners())
+                        && !log.state(run).isOver())) {
       return false;
     }
     hasAskedLimit = true;

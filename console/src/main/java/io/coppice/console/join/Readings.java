@@ -61,7 +61,7 @@ record Readings(PartnerHome home) {
     }
 
     boolean allows(RunDefinition run) {
-      return this == ONLY_WITH_NOISE ? run.hasNoise() : isAgreement();
+      return this == ONLY_WITH_NOISE ? run.hasDifferentialPrivacy() : isAgreement();
     }
   }
 
@@ -91,7 +91,7 @@ record Readings(PartnerHome home) {
       // ever.
       outline.checkTitles(run.dataSpec());
     }
-    if (isFirst && (run.hasNoise() || differences.isEmpty())) {
+    if (isFirst && (run.hasDifferentialPrivacy() || differences.isEmpty())) {
       write(file(run), differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE, text);
       differences.forEach(difference -> say.accept("Run " + run.id() + ": " + difference));
       say.accept(

@@ -57,7 +57,7 @@ public final class TakingPart implements AutoCloseable {
   private final PrintWriter out;
   private final AgentService agent;
   private final KeeperService keeper;
-  private final Worth worth;
+  private final LocalBaseline baseline;
 
   /** What questions follow from, as of the last time that they were asked. */
   private List<?> askedAbout = List.of();
@@ -88,12 +88,12 @@ public final class TakingPart implements AutoCloseable {
     agent =
         new AgentService(
             log, identity, List.of(), this::dataFor, device, DeviceLink.ofSpeed("100mbit"), meters);
-    worth = new Worth(home, log, device, this::say);
+    baseline = new LocalBaseline(home, log, device, this::say);
   }
 
   private AgentData dataFor(RunDefinition run) {
     data.checkReading(run, this::say);
-    return run.hasNoise()
+    return run.hasDifferentialPrivacy()
         ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)
         : data.of(run, this::say);
   }
@@ -107,14 +107,14 @@ public final class TakingPart implements AutoCloseable {
       throws InterruptedException {
     List<?> answers = answers();
     Set<String> open = Set.of();
-    worth.onNewSamples(data.newest());
+    baseline.onNewSamples(data.newest());
     new Readings(home).adoptEarlier(log);
     LogMemory memory = new LogMemory(home, log, this::say);
     every(Duration.ofMillis(500), () -> memory.look(this::startOver));
     every(Duration.ofHours(1), renewal);
     every(Duration.ofSeconds(2), () -> ask(questions, renewal));
     every(data.interval(), this::takeNewData);
-    every(Duration.ofSeconds(1), worth::computeNext);
+    every(Duration.ofSeconds(1), baseline::computeNext);
     Set<String> told = Set.of();
 
     while (!stop.await(Duration.ofMillis(500))) {
@@ -137,7 +137,7 @@ public final class TakingPart implements AutoCloseable {
         answers = newest;
         agent.reconsider();
       }
-      worth.onRuns(agent.activeRunIds(), data::newest);
+      baseline.onRuns(agent.activeRunIds(), data::newest);
     }
   }
 
@@ -194,7 +194,7 @@ public final class TakingPart implements AutoCloseable {
 
   private void takeNewData() {
     if (data.refresh(this::say)) {
-      worth.onNewSamples(data.newest());
+      baseline.onNewSamples(data.newest());
       agent.rejoin();
     }
   }

@@ -134,7 +134,7 @@ final class RunStartCommand extends Subcommand {
     var weights = next == null ? draft.weights(run) : next.addWeights(run);
     notes.forEach(out::println);
     DataDefaults.explain(choices, draft, out);
-    if (RunDefinition.hasNoise(run)) {
+    if (RunDefinition.hasDifferentialPrivacy(run)) {
       tellOfNoise(RunDefinition.of(run, 0), next);
     }
     if (dryRun) {
@@ -193,10 +193,10 @@ final class RunStartCommand extends Subcommand {
 
   private void tellOfNoise(RunDefinition run, NextRun next) {
     Protection.of(run, next == null ? List::of : next::runs).promise().forEach(out::println);
-    double cost = RecordPrivacy.cost(run.definition().getPrivacy().getEpsilon());
+    double cost = RecordPrivacy.muSquared(run.definition().getPrivacy().getEpsilon());
     out.printf(
         "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one.%n%n",
-        Figures.count((long) (RecordPrivacy.cost(8) / cost), "run"));
+        Figures.count((long) (RecordPrivacy.muSquared(8) / cost), "run"));
   }
 
   /** Some clusters allow only small records. */

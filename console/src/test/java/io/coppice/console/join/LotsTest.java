@@ -162,7 +162,7 @@ class LotsTest {
     float[] one = gradient(before);
     float[] other = gradient(after);
     float[] image = new float[digits.imageSize()];
-    digits.copyImage(digit, image, 0);
+    digits.copySample(digit, image, 0);
     double best = 0;
     for (int neuron = 0; neuron < 10; neuron++) {
       double product = 0;
@@ -185,7 +185,7 @@ class LotsTest {
     float[] image = new float[data.imageSize()];
     float[] mean = new float[10 * image.length];
     for (int sample = 0; sample < data.size(); sample++) {
-      data.copyImage(sample, image, 0);
+      data.copySample(sample, image, 0);
       int label = data.label(sample);
       for (int i = 0; i < mean.length; i++) {
         mean[i] +=

@@ -59,13 +59,13 @@ class OtherPartnersTest {
         .collect(Collectors.toSet());
   }
 
-  private RunDefinition run(String names, boolean hasNoise) {
+  private RunDefinition run(String names, boolean hasDifferentialPrivacy) {
     TrainingRun run =
         new Partners("a", "b", "c").makePrivate(Definitions.run("r"), new TreeMap<>()).build();
     run.getTraining().setLearningRateDecay(1);
     run.getPrivacy()
         .setPartners(set(names).stream().sorted(Comparator.comparing(Partner::getName)).toList());
-    return RunDefinition.of(hasNoise ? Partners.withNoise(run, 8) : run, 0);
+    return RunDefinition.of(hasDifferentialPrivacy ? Partners.withNoise(run, 8) : run, 0);
   }
 
   private static String outcome(Optional<Owner.Objection> objection) {
@@ -90,9 +90,11 @@ class OtherPartnersTest {
   }
 
   private void assertRuns(String names, String expected) throws InterruptedException {
-    for (boolean hasNoise : List.of(false, true)) {
-      assertThat(outcome(owner.toRun(null, run(names, hasNoise)))).isEqualTo(expected);
-      assertThat(outcome(owner.toSum(run(names, hasNoise), set(names)))).isEqualTo(expected);
+    for (boolean hasDifferentialPrivacy : List.of(false, true)) {
+      assertThat(outcome(owner.toRun(null, run(names, hasDifferentialPrivacy))))
+          .isEqualTo(expected);
+      assertThat(outcome(owner.toSum(run(names, hasDifferentialPrivacy), set(names))))
+          .isEqualTo(expected);
     }
   }
 

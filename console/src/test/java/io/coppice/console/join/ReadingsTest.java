@@ -102,7 +102,7 @@ class ReadingsTest {
 
   private Dataset samples(OwnData data, RunDefinition run) {
     data.checkReading(run, said::add);
-    return (run.hasNoise()
+    return (run.hasDifferentialPrivacy()
             ? data.withNoise(run.id(), List.of(), said::add)
             : data.of(run, said::add))
         .fit(run)

@@ -140,7 +140,7 @@ public final class Comparison {
    * server adds the mean of their updates.
    */
   private RunDraft draft(String policy) {
-    if (options.draft.hasNoise()) {
+    if (options.draft.hasDifferentialPrivacy()) {
       return data.suit(options.draft.withPolicy(policy));
     }
     return data.suit(options.draft.withPolicy(policy).orElse("training.local-steps", "5"))

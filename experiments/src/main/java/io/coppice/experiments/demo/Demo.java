@@ -122,7 +122,7 @@ public record Demo(
             ? "The run is private: nobody can read a single agent's update, only their sum."
             : "The run is open: who reads the log can read every agent's update. --privacy hides"
                 + " them.");
-    if (defined.hasNoise()) {
+    if (defined.hasDifferentialPrivacy()) {
       Protection.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
     } else if (defined.isPrivate()) {

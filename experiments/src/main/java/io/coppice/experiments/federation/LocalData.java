@@ -201,7 +201,7 @@ public final class LocalData {
         UserError.reading("--partition", () -> partitioner.split(train, expected, run.getSeed()))) {
       agents.add(new AgentData(train.subset(share), Optional.empty(), initialPruning));
     }
-    if (definition.hasNoise()) {
+    if (definition.hasDifferentialPrivacy()) {
       checkRecords(definition, agents);
     } else if (definition.isPrivate()) {
       checkPeople(definition, agents);

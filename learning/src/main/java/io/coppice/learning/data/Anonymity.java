@@ -172,14 +172,14 @@ public final class Anonymity {
       return data;
     }
     return data.with(
-            new Pixels.Clamped(data.pixels(), bounds.subList(0, inputs)),
+            new Samples.Clamped(data.pixels(), bounds.subList(0, inputs)),
             data.target().isPresent() ? data.labels().clamped(bounds.getLast()) : data.labels())
         .noting(List.of(format("%,d values in %,d samples %s.", changed, data.size(), note)));
   }
 
   private static void read(Dataset data, int sample, float[] values) {
     if (values.length > 1) {
-      data.copyImage(sample, values, 0);
+      data.copySample(sample, values, 0);
     }
     values[values.length - 1] = data.target().isPresent() ? data.wanted(sample) : 0;
   }

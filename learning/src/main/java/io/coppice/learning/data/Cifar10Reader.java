@@ -40,7 +40,8 @@ final class Cifar10Reader {
     String place = batches.getFirst().getParent() + ": ";
     return new Dataset(
         SHAPE,
-        new Pixels.OfBytes(all.toByteArray(), SHAPE.imageSize(), Optional.of(PixelScaling.CIFAR10)),
+        new Samples.OfBytes(
+            all.toByteArray(), SHAPE.imageSize(), Optional.of(PixelScaling.CIFAR10)),
         Labels.numbered(place, labels.build().toArray(), SHAPE.classes()));
   }
 

@@ -156,7 +156,7 @@ final class Column {
     return Float.isNaN(numbers[row])
         && hasWords()
         && word(row) != EMPTY
-        && !Gaps.isNoNumber(text(row));
+        && !MissingValues.isNoNumber(text(row));
   }
 
   /** Whether most of these rows have a value. Otherwise a single cell may have decided the role. */
@@ -231,7 +231,7 @@ final class Column {
    * are words: {@code <50} and {@code >50} differ.
    */
   boolean isNumber() {
-    int none = range.getCount() == filled() ? 0 : count(Gaps::isNoNumber);
+    int none = range.getCount() == filled() ? 0 : count(MissingValues::isNoNumber);
     return range.getCount() > limits
         && range.getCount() >= CellMarks.NUMBERS * (filled() - none)
         && !hasCodes;

@@ -33,7 +33,7 @@ import java.util.stream.Stream;
 public final class Dataset {
 
   private final Shape shape;
-  private final Pixels pixels;
+  private final Samples pixels;
   private final Labels labels;
   private final People people;
 
@@ -69,16 +69,16 @@ public final class Dataset {
     }
   }
 
-  Dataset(Shape shape, Pixels pixels, Labels labels) {
+  Dataset(Shape shape, Samples pixels, Labels labels) {
     this(shape, pixels, labels, People.of(pixels, labels.ids().length, shape.imageSize()));
   }
 
-  Dataset(Shape shape, Pixels pixels, Labels labels, People people) {
+  Dataset(Shape shape, Samples pixels, Labels labels, People people) {
     this(shape, pixels, labels, people, null, List.of());
   }
 
   private Dataset(
-      Shape shape, Pixels pixels, Labels labels, People people, int[] view, List<String> notes) {
+      Shape shape, Samples pixels, Labels labels, People people, int[] view, List<String> notes) {
     this.people = people;
     this.shape = shape;
     this.pixels = pixels;
@@ -100,7 +100,7 @@ public final class Dataset {
     checkArgument(
         pixels.length == needed, "The images have %d bytes, not %d.", pixels.length, needed);
     Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
-    return new Dataset(shape, new Pixels.OfBytes(pixels, shape.imageSize()), numbered);
+    return new Dataset(shape, new Samples.OfBytes(pixels, shape.imageSize()), numbered);
   }
 
   /**
@@ -115,7 +115,7 @@ public final class Dataset {
     boolean fit = Arrays.stream(images).allMatch(image -> image.length == shape.imageSize());
     checkArgument(fit && images.length == labels.length, "Each label needs an image of %s.", shape);
     Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
-    return new Dataset(shape, new Pixels.OfFloats(images.clone()), numbered);
+    return new Dataset(shape, new Samples.OfFloats(images.clone()), numbered);
   }
 
   public int size() {
@@ -276,7 +276,7 @@ public final class Dataset {
     return pixels instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
   }
 
-  Pixels pixels() {
+  Samples pixels() {
     return pixels;
   }
 
@@ -312,12 +312,12 @@ public final class Dataset {
         .toArray();
   }
 
-  Dataset with(Pixels values, Labels answers) {
+  Dataset with(Samples values, Labels answers) {
     return with(values, channels(), answers, classes());
   }
 
   /** The same samples with other values or labels. */
-  private Dataset with(Pixels values, int channels, Labels answers, int outputs) {
+  private Dataset with(Samples values, int channels, Labels answers, int outputs) {
     Shape changed = new Shape(channels, height(), width(), outputs);
     return new Dataset(changed, values, answers, people, view, notes);
   }
@@ -349,7 +349,7 @@ public final class Dataset {
    * @param target takes the values from index {@code offset} on
    * @throws IndexOutOfBoundsException if there is no such image, or {@code target} is too short
    */
-  public void copyImage(int index, float[] target, int offset) {
+  public void copySample(int index, float[] target, int offset) {
     pixels.copy(at(index), target, offset);
   }
 
@@ -557,7 +557,7 @@ public final class Dataset {
 
   private Dataset prepare(DataSpec spec) {
     checkColumns(spec);
-    Pixels prepared =
+    Samples prepared =
         pixels instanceof TableSamples rows ? TableInputs.of(rows, spec.columns()) : pixels;
     int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
     if (!spec.scaling().isNone()) {
@@ -565,7 +565,7 @@ public final class Dataset {
         throw new DataFormatException(
             "There are %d features; the run has means for %d.", channels, spec.means().size());
       }
-      prepared = new Pixels.Scaled(prepared, spec.scaling(), shape.height() * shape.width());
+      prepared = new Samples.Scaled(prepared, spec.scaling(), shape.height() * shape.width());
     }
     Labels answers =
         spec.target().map(labels::scaledBy).orElseGet(() -> labels.numberedAs(spec.classes()));

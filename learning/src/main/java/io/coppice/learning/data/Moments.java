@@ -23,7 +23,7 @@ final class Moments {
     List<Moments> channels = Stream.generate(Moments::new).limit(data.channels()).toList();
     float[] sample = new float[data.imageSize()];
     for (int i = 0; i < data.size(); i++) {
-      data.copyImage(i, sample, 0);
+      data.copySample(i, sample, 0);
       for (int v = 0; v < sample.length; v++) {
         channels.get(v / plane).add(sample[v]);
       }

@@ -183,7 +183,7 @@ final class NumpyReader {
       boolean arePictures = shape.height() > 1 && (shape.channels() == 1 || shape.channels() == 3);
       return arePictures
           ? Pictures.ofArray(shape, pixels, labels)
-          : new Dataset(shape, new Pixels.OfBytes(pixels, size), labels);
+          : new Dataset(shape, new Samples.OfBytes(pixels, size), labels);
     }
     float[][] values = new float[count][size];
     for (int i = 0; i < count; i++) {
@@ -196,6 +196,6 @@ final class NumpyReader {
         }
       }
     }
-    return new Dataset(shape, new Pixels.OfFloats(values), labels);
+    return new Dataset(shape, new Samples.OfFloats(values), labels);
   }
 }

@@ -76,7 +76,7 @@ final class People {
   }
 
   /** For samples of {@code size} values without a table. */
-  static People of(Pixels pixels, int samples, int size) {
+  static People of(Samples pixels, int samples, int size) {
     IntToLongFunction content = sample -> hash(pixels, sample, size);
     return new People(new int[samples], content, Optional.empty(), List.of());
   }
@@ -91,7 +91,7 @@ final class People {
     return column;
   }
 
-  private static long hash(Pixels pixels, int sample, int size) {
+  private static long hash(Samples pixels, int sample, int size) {
     float[] values = new float[size];
     pixels.copy(sample, values, 0);
     long hash = 0;
@@ -148,7 +148,7 @@ final class People {
   }
 
   private static boolean isGap(String name) {
-    return name.isEmpty() || Gaps.isNoNumber(name.toLowerCase(Locale.ROOT));
+    return name.isEmpty() || MissingValues.isNoNumber(name.toLowerCase(Locale.ROOT));
   }
 
   boolean isNamed(int sample) {

@@ -45,7 +45,7 @@ public record PictureInput(Shape shape, PictureFit fit, PixelScaling scaling) {
       byte[] pixels =
           fit.apply(decoded, shape.height(), shape.width()).in(shape.channels()).pixels();
       float[] values = new float[pixels.length];
-      new Pixels.OfBytes(pixels, pixels.length).copy(0, values, 0);
+      new Samples.OfBytes(pixels, pixels.length).copy(0, values, 0);
       scaling.apply(values, 0, shape.height() * shape.width());
       return values;
     } catch (UnusableException e) {

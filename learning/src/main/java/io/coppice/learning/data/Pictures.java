@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
 /** Decoded pictures, all in one format. Keeps the files, because a run may want another format. */
-final class Pictures implements Pixels {
+final class Pictures implements Samples {
 
   /** Larger pictures are scaled down unless a run wants more: training would take too long. */
   private static final int USUAL_MOST = 128;
@@ -70,7 +70,7 @@ final class Pictures implements Pixels {
 
   private final Format format;
   private final byte[] bytes;
-  private final Pixels pixels;
+  private final Samples pixels;
 
   /** What happens to the sizes unless a run says something else; empty if nothing does. */
   private final String advice;
@@ -86,7 +86,7 @@ final class Pictures implements Pixels {
     this.samples = samples;
     this.format = format;
     this.bytes = bytes;
-    this.pixels = new Pixels.OfBytes(bytes, format.size());
+    this.pixels = new Samples.OfBytes(bytes, format.size());
     this.advice = advice;
     this.original = original == null ? this : original;
   }
@@ -214,7 +214,7 @@ final class Pictures implements Pixels {
    * @throws DataFormatException if a file has changed since it was first read
    */
   @Override
-  public Optional<Pixels> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
+  public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
     boolean isPicture = wanted.height() > 1 && (wanted.channels() == 1 || wanted.channels() == 3);
     return isPicture
         ? Optional.of(

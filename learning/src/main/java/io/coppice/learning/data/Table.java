@@ -37,7 +37,7 @@ final class Table {
   private record Part(Path file, String place, int start) {}
 
   private final TableOptions options;
-  private final Gaps gaps;
+  private final MissingValues gaps;
   private final boolean mayNamePictures;
   private final Map<String, Column> columns = new LinkedHashMap<>();
   private final List<Part> parts = new ArrayList<>();
@@ -70,7 +70,7 @@ final class Table {
 
   Table(TableOptions options, boolean mayNamePictures) {
     this.mayNamePictures = mayNamePictures;
-    this.gaps = Gaps.with(options.gaps());
+    this.gaps = MissingValues.with(options.gaps());
     this.options = options;
   }
 

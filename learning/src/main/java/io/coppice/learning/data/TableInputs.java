@@ -25,7 +25,7 @@ record TableInputs(
     List<List<int[]>> inputs,
     int[] starts,
     int length)
-    implements Pixels {
+    implements Samples {
 
   /**
    * Finds the run's columns in a table.
@@ -72,7 +72,7 @@ record TableInputs(
   }
 
   @Override
-  public Pixels withoutRareValues(int[] samples, long[] persons, Notes notes) {
+  public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
     List<List<int[]>> merged = new ArrayList<>(inputs);
     for (int f = 0; f < wanted.size(); f++) {
       if (wanted.get(f) instanceof Feature.Category category) {

@@ -167,7 +167,7 @@ record TableLayout(
 
     private final TableOptions options;
     private final Notes notes;
-    private final Gaps gaps;
+    private final MissingValues gaps;
 
     /** The first line that is as wide as the table: the names of the columns, or data. */
     private final int top;
@@ -185,7 +185,7 @@ record TableLayout(
       this.width = sample.width();
       this.options = options;
       this.notes = notes;
-      this.gaps = Gaps.with(options.gaps());
+      this.gaps = MissingValues.with(options.gaps());
       if (lines.isEmpty()) {
         throw new DataFormatException("%s is empty; its first line must name the columns.", file);
       }
@@ -269,7 +269,7 @@ record TableLayout(
           int cells = Math.min(line.cells().size(), width);
           for (int c = 0; c < cells; c++) {
             String text = line.cell(c);
-            if (!gaps.contain(text, Float.NaN) && !Gaps.isNoNumber(text)) {
+            if (!gaps.contain(text, Float.NaN) && !MissingValues.isNoNumber(text)) {
               marks[c].add(text, line.number());
               isRepeated[c] = isRepeated[c] || !isSame && text.equals(first.cell(c));
             }
@@ -320,7 +320,7 @@ record TableLayout(
         if (marks[c].isNumber(notation) && !gaps.contain(text, number)) {
           if (!Float.isNaN(number)) {
             numbers.add(number);
-          } else if (!Gaps.isNoNumber(text)) {
+          } else if (!MissingValues.isNoNumber(text)) {
             words++;
           }
         }

@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record TableSamples(
     Table table, ClassColumn classes, Optional<Column> dividing, int[] starts, int length)
-    implements Pixels {
+    implements Samples {
 
   /** The samples with the classes that the table itself suggests. */
   static Dataset of(Table table, int[] starts) {

@@ -95,7 +95,7 @@ final class LabelledBatch {
     int imageSize = data.imageSize();
     for (int i = 0; i < count; i++) {
       int index = indices[from + i];
-      data.copyImage(index, images, i * imageSize);
+      data.copySample(index, images, i * imageSize);
       targets[i] = data.wanted(index);
       weights[i] = data.weight(index);
     }

@@ -20,10 +20,10 @@ public record RecordSum(long[] numbers, int leftOut) {
 
   /**
    * @param trainer for batches of one sample
-   * @param reach the number that stands for length 1, at most 2^30
+   * @param sensitivity the number that stands for length 1, at most 2^30
    */
   public static RecordSum of(
-      LocalTrainer trainer, Dataset data, float[] model, Mask mask, double reach) {
+      LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {
     // All records share these vectors: collecting one for each took longer than the training.
     float[] before = model.clone();
     mask.zeroPruned(before);
@@ -39,7 +39,7 @@ public record RecordSum(long[] numbers, int leftOut) {
         trainer.step(data, sample, before, mask, after);
         addChange(before, after, data.isKnown(sample) ? step : discarded);
       }
-      leftOut += add(step, reach, numbers) ? 0 : 1;
+      leftOut += add(step, sensitivity, numbers) ? 0 : 1;
     }
     return new RecordSum(
         Arrays.stream(mask.activeIndexes()).mapToLong(i -> numbers[i]).toArray(), leftOut);
@@ -51,7 +51,7 @@ public record RecordSum(long[] numbers, int leftOut) {
     }
   }
 
-  private static boolean add(float[] step, double reach, long[] numbers) {
+  private static boolean add(float[] step, double sensitivity, long[] numbers) {
     double squares = 0;
     for (double value : step) {
       squares += value * value;
@@ -59,7 +59,7 @@ public record RecordSum(long[] numbers, int leftOut) {
     if (!Double.isFinite(squares)) {
       return false;
     }
-    float scale = Math.nextDown((float) (MARGIN * reach / Math.max(1, Math.sqrt(squares))));
+    float scale = Math.nextDown((float) (MARGIN * sensitivity / Math.max(1, Math.sqrt(squares))));
     for (int i = 0; i < step.length; i++) {
       numbers[i] += (int) (step[i] * scale); // towards 0, so the vector never grows
     }

@@ -55,7 +55,7 @@ class AnonymityTest {
 
   private static List<Float> inputs(Dataset data, int sample) {
     float[] values = new float[data.imageSize()];
-    data.copyImage(sample, values, 0);
+    data.copySample(sample, values, 0);
     return IntStream.range(0, values.length).mapToObj(i -> values[i]).toList();
   }
 

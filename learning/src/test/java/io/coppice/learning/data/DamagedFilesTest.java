@@ -57,7 +57,7 @@ class DamagedFilesTest {
     Dataset data = Datasets.open(file, Split.TRAIN);
     float[] values = new float[data.size() * data.imageSize()];
     for (int i = 0; i < data.size(); i++) {
-      data.copyImage(i, values, i * data.imageSize());
+      data.copySample(i, values, i * data.imageSize());
     }
     return values;
   }

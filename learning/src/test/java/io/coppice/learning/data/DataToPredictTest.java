@@ -87,7 +87,7 @@ class DataToPredictTest {
 
   private static float value(Dataset data, int sample) {
     float[] values = new float[1];
-    data.copyImage(sample, values, 0);
+    data.copySample(sample, values, 0);
     return values[0];
   }
 }

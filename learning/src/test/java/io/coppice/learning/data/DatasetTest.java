@@ -20,7 +20,7 @@ class DatasetTest {
     assertThat(subset.label(0)).isEqualTo(2);
     assertThat(subset.label(2)).isEqualTo(1);
     float[] image = new float[2];
-    subset.copyImage(0, image, 0);
+    subset.copySample(0, image, 0);
     assertThat(image).containsExactly(0, 0.1f);
     assertThatThrownBy(() -> data.subset(new int[] {3}))
         .isInstanceOf(IndexOutOfBoundsException.class);

@@ -43,9 +43,9 @@ class DatasetsTest {
     assertThat(data.label(0)).isEqualTo(7);
     assertThat(data.label(1)).isEqualTo(9);
     float[] target = new float[8];
-    data.copyImage(0, target, 1);
+    data.copySample(0, target, 1);
     assertThat(target).containsExactly(0, 0, 0.2f, 1, 0, 0, 0, 0);
-    data.copyImage(1, target, 1);
+    data.copySample(1, target, 1);
     assertThat(target).containsExactly(0, 0.4f, 0, 0, 0, 0, 1 / 255f, 0);
   }
 
@@ -102,13 +102,13 @@ class DatasetsTest {
     assertThat(data.size()).isEqualTo(3);
     assertThat(new int[] {data.label(0), data.label(1), data.label(2)}).containsExactly(3, 4, 9);
     float[] image = new float[3072];
-    data.copyImage(0, image, 0);
+    data.copySample(0, image, 0);
     assertThat(image[0]).isEqualTo(1);
     data = data.fit(data.spec());
-    data.copyImage(0, image, 0);
+    data.copySample(0, image, 0);
     assertThat(image[0]).isEqualTo((1 - 0.4914f) / 0.2023f);
     assertThat(image[1024 + 33]).isEqualTo((51 / 255f - 0.4822f) / 0.1994f);
-    data.copyImage(2, image, 0);
+    data.copySample(2, image, 0);
     assertThat(image[3071]).isEqualTo((102 / 255f - 0.4465f) / 0.2010f);
     assertThat(Datasets.open(directory, Split.TEST).size()).isEqualTo(1);
   }
@@ -188,7 +188,7 @@ class DatasetsTest {
     float[] image = new float[data.imageSize()];
     double sum = 0;
     for (int i = 0; i < data.size(); i++) {
-      data.copyImage(i, image, 0);
+      data.copySample(i, image, 0);
       for (float value : image) {
         sum += value;
       }

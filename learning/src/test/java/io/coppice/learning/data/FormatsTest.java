@@ -142,7 +142,7 @@ class FormatsTest {
 
   private static float[] sample(Dataset data, int index) {
     float[] values = new float[data.imageSize()];
-    data.copyImage(index, values, 0);
+    data.copySample(index, values, 0);
     return values;
   }
 

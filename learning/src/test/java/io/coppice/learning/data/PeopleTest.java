@@ -108,7 +108,7 @@ class PeopleTest {
     return IntStream.range(0, data.size())
         .mapToObj(
             i -> {
-              data.copyImage(i, row, 0);
+              data.copySample(i, row, 0);
               return (int) row[row.length - 1];
             })
         .distinct();

@@ -120,7 +120,7 @@ class PeoplesTablesTest {
       throws IOException {
     Dataset data = read(lines, Charset.forName(encoding));
     float[] first = new float[data.imageSize()];
-    data.copyImage(0, first, 0);
+    data.copySample(0, first, 0);
     assertThat(first)
         .containsExactly(
             Arrays.stream(numbers.split(", ")).map(Float::valueOf).toArray(Float[]::new));
@@ -302,7 +302,7 @@ class PeoplesTablesTest {
               List.of(new Feature.Category(word + " 1", List.of(word))));
       Dataset data = Datasets.open(file, Split.TRAIN).fit(run);
       float[] inputs = new float[2];
-      data.copyImage(0, inputs, 0);
+      data.copySample(0, inputs, 0);
       assertThat(inputs).containsExactly(1, 0);
       assertThat(data.label(0)).isEqualTo(1);
     }

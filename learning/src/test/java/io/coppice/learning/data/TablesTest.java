@@ -32,7 +32,7 @@ class TablesTest {
 
   private static float[] sample(Dataset data, int index) {
     float[] values = new float[data.imageSize()];
-    data.copyImage(index, values, 0);
+    data.copySample(index, values, 0);
     return values;
   }
 

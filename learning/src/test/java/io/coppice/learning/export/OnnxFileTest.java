@@ -316,7 +316,7 @@ class OnnxFileTest {
         OrtSession session = RUNTIME.createSession(file.toString())) {
       float[] samples = new float[inputs.size() * inputs.imageSize()];
       for (int i = 0; i < inputs.size(); i++) {
-        inputs.copyImage(i, samples, i * inputs.imageSize());
+        inputs.copySample(i, samples, i * inputs.imageSize());
       }
       network.load(model.parameters(), model.mask());
       network.infer(samples, logits);

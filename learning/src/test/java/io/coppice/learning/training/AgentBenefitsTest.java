@@ -76,7 +76,7 @@ class AgentBenefitsTest {
       float[][] images = new float[data.size()][data.imageSize()];
       int[] labels = new int[data.size()];
       for (int i = 0; i < labels.length; i++) {
-        data.copyImage(i, images[i], 0);
+        data.copySample(i, images[i], 0);
         labels[i] = (data.label(i) + 1) % data.classes();
       }
       return Dataset.ofFloats(data.shape(), images, labels);

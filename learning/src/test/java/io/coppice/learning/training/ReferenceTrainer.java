@@ -34,7 +34,7 @@ final class ReferenceTrainer {
       float[] labels = new float[batch];
       float[] image = new float[data.imageSize()];
       for (int b = 0; b < batch; b++) {
-        data.copyImage(indices[s * batch + b], image, 0);
+        data.copySample(indices[s * batch + b], image, 0);
         for (int k = 0; k < image.length; k++) {
           images[b * image.length + k] = image[k];
         }

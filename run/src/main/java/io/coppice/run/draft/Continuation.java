@@ -140,11 +140,11 @@ public final class Continuation {
     if (!policy.equals(run.getPruning().getPolicy()) || hasDensity(draft)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
-    boolean hasNoise =
+    boolean hasDifferentialPrivacy =
         draft.text(Settings.EPSILON).isPresent()
-            ? draft.hasNoise()
-            : earlier.hasNoise() && next.isPrivate();
-    if (hasNoise != earlier.hasNoise()) {
+            ? draft.hasDifferentialPrivacy()
+            : earlier.hasDifferentialPrivacy() && next.isPrivate();
+    if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
       dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)");
     }
     if (!isCut(run) && FineTuning.isIn(run)) {

@@ -245,7 +245,7 @@ public final class DataDefaults {
   /** Whether a choice counts, because nobody has made another one. */
   public static boolean isOpen(Choice choice, RunDraft draft) {
     boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
-    boolean isFixed = choice.key().startsWith("training.") && draft.hasNoise();
+    boolean isFixed = choice.key().startsWith("training.") && draft.hasDifferentialPrivacy();
     return !isInFile && !isFixed && draft.text(choice.key()).isEmpty();
   }
 

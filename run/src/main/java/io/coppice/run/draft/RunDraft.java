@@ -241,12 +241,12 @@ public final class RunDraft {
 
   /** Whether the run is private, as far as this draft says. */
   public boolean isPrivate() {
-    String byDefault = hasNoise() ? "true" : defaults.getOrDefault(PRIVACY, "false");
+    String byDefault = hasDifferentialPrivacy() ? "true" : defaults.getOrDefault(PRIVACY, "false");
     return text(PRIVACY).orElse(byDefault).equals("true");
   }
 
   /** Whether the run has {@code privacy.epsilon}. */
-  public boolean hasNoise() {
+  public boolean hasDifferentialPrivacy() {
     return text(Settings.EPSILON)
         .map(text -> !text.equals("none"))
         .orElse(inherited.containsKey(Settings.EPSILON));
@@ -255,7 +255,7 @@ public final class RunDraft {
   /** The settings that follow from {@code privacy.epsilon}, because nothing else decides them. */
   public List<Choice> noiseChoices() {
     return WITH_NOISE.stream()
-        .filter(choice -> hasNoise() && !given.containsKey(choice.key()))
+        .filter(choice -> hasDifferentialPrivacy() && !given.containsKey(choice.key()))
         .filter(
             choice -> !defaults.containsKey(choice.key()) && !inherited.containsKey(choice.key()))
         .toList();

@@ -46,7 +46,7 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
   public static double deltaUnit(RunDefinition run) {
     double range = run.definition().getPrivacy().getRange();
     double largest =
-        run.hasNoise()
+        run.hasDifferentialPrivacy()
             ? range * Math.max(agents(run), EXACT_SHARES) + RecordPrivacy.room(run.definition())
             : range * agents(run);
     double least = largest / DELTA_LIMIT;

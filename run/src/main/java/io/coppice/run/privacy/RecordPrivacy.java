@@ -20,18 +20,18 @@ public final class RecordPrivacy {
   private RecordPrivacy() {}
 
   /** The square of mu that one round of a run spends. */
-  public static double costOfRound(RunDefinition run) {
-    return cost(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();
+  public static double muSquaredPerRound(RunDefinition run) {
+    return muSquared(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();
   }
 
   /** The longest vector that a record may add to a round's sum, in units. */
-  public static double reach(RunDefinition run, int round) {
+  public static double sensitivity(RunDefinition run, int round) {
     return run.learningRate(round) / FixedPoint.deltaUnit(run);
   }
 
   /** The deviation of the noise that each keeper adds, in units. */
   public static double deviation(RunDefinition run, int round) {
-    return reach(run, round) / Math.sqrt(costOfRound(run));
+    return sensitivity(run, round) / Math.sqrt(muSquaredPerRound(run));
   }
 
   /**
@@ -47,19 +47,19 @@ public final class RecordPrivacy {
   }
 
   /** The square of mu that an epsilon allows. */
-  public static double cost(double epsilon) {
+  public static double muSquared(double epsilon) {
     double mu = least(tried -> delta(tried, epsilon) > DELTA);
     return mu * mu;
   }
 
   /** The epsilon that a square of mu guarantees. */
-  public static double epsilon(double cost, double delta) {
-    return cost == 0 ? 0 : least(tried -> delta(Math.sqrt(cost), tried) <= delta);
+  public static double epsilon(double muSquared, double delta) {
+    return muSquared == 0 ? 0 : least(tried -> delta(Math.sqrt(muSquared), tried) <= delta);
   }
 
   /** The same for people. It is rounded up, so it never promises too much. */
-  public static String epsilonText(double cost) {
-    double epsilon = epsilon(cost, DELTA);
+  public static String epsilonText(double muSquared) {
+    double epsilon = epsilon(muSquared, DELTA);
     return BigDecimal.valueOf(epsilon * (1 - 1e-9))
         .setScale(epsilon < 2 ? 2 : 1, RoundingMode.UP)
         .stripTrailingZeros()
@@ -67,8 +67,8 @@ public final class RecordPrivacy {
   }
 
   /** How often the best attacker guesses whether a record was used, if both are equally likely. */
-  public static double rightGuesses(double cost) {
-    return 1 - tail(Math.sqrt(cost) / 2);
+  public static double rightGuesses(double muSquared) {
+    return 1 - tail(Math.sqrt(muSquared) / 2);
   }
 
   /** Bisects. The condition holds for all larger numbers, too. */

@@ -73,7 +73,7 @@ public final class Unblinder {
       for (PadSecret secret : secrets) {
         sum.subtract(secret.pad(kind, shard, count * bytesPerValue));
       }
-      if (run.hasNoise()) {
+      if (run.hasDifferentialPrivacy()) {
         sum.add(noise(shard, count));
       }
     } catch (GeneralSecurityException e) {

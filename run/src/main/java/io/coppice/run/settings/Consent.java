@@ -78,7 +78,7 @@ public record Consent(Optional<String> definition, int samples) {
           "Run %s has the definition %s, but --definition allows only %s."
               .formatted(run.getRunId(), digest.substring(0, LEAST_DIGITS), definition.get()));
     }
-    if (run.getPrivacy() == null || RunDefinition.hasNoise(run)) {
+    if (run.getPrivacy() == null || RunDefinition.hasDifferentialPrivacy(run)) {
       return Optional.empty(); // noise protects against any settings and any weights
     }
     if (run.getModel() != null && definition.isEmpty()) {
@@ -116,7 +116,7 @@ public record Consent(Optional<String> definition, int samples) {
     int count = Math.ceilDiv(fitted.size(), step);
     LayerStack network = RunDefinition.architecture(run).stack();
     for (int s = 0; s < fitted.size(); s += step) {
-      fitted.copyImage(s, sample, 0);
+      fitted.copySample(s, sample, 0);
       for (int i = 0; i < sample.length; i++) {
         isScaled[i] |= sample[i] != 0 && sample[i] != 1;
       }

@@ -82,7 +82,7 @@ public final class Rules {
     if (rules.problems.isEmpty()) {
       rules.data();
     }
-    if (rules.problems.isEmpty() && RunDefinition.hasNoise(run)) {
+    if (rules.problems.isEmpty() && RunDefinition.hasDifferentialPrivacy(run)) {
       rules.noise();
     }
     return rules.problems;

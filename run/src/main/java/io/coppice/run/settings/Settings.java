@@ -233,7 +233,7 @@ public final class Settings {
               .otherwise(
                   run ->
                       String.valueOf(
-                          (RunDefinition.hasNoise(run) ? RECORDS_RANGE : USUAL_RANGE)
+                          (RunDefinition.hasDifferentialPrivacy(run) ? RECORDS_RANGE : USUAL_RANGE)
                               * run.getTraining().getLearningRate())),
           Setting.of(
               "training.weights",
@@ -287,7 +287,7 @@ public final class Settings {
                       (text, run) -> text,
                       String::valueOf),
                   PRUNEFL,
-                  "How the mask changes; none is conventional federated learning")
+                  "How the mask changes; none is federated averaging (FedAvg)")
               .alwaysShown(),
           Setting.of(
               "pruning.reconfigure-every",

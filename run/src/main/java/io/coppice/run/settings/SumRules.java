@@ -48,7 +48,7 @@ public final class SumRules {
   /** What could show single people, in a definition that is valid otherwise. */
   public static List<Problem> problems(TrainingRun run) {
     Rules rules = new Rules(run);
-    if (run.getPrivacy() != null && !RunDefinition.hasNoise(run)) {
+    if (run.getPrivacy() != null && !RunDefinition.hasDifferentialPrivacy(run)) {
       check(run, rules);
     }
     return rules.problems;

@@ -14,16 +14,16 @@ import java.util.stream.Stream;
  * What noise promises about a run and its model, in plain words. A model also knows what the
  * earlier runs of its series have learnt, so they count, too.
  *
- * @param cost the square of mu, of the whole series; 0 if the run has no noise
+ * @param muSquared the square of mu, of the whole series; 0 if the run has no noise
  * @param limits sentences on what the promise covers
  */
-public record Protection(double cost, List<String> limits) {
+public record Protection(double muSquared, List<String> limits) {
 
   /**
    * @param all the runs of the log; asked only for a run with noise that continues another one
    */
   public static Protection of(RunDefinition run, Supplier<List<RunDefinition>> all) {
-    if (!run.hasNoise()) {
+    if (!run.hasDifferentialPrivacy()) {
       return new Protection(0, List.of());
     }
     Map<String, RunDefinition> others = new HashMap<>();
@@ -31,10 +31,13 @@ public record Protection(double cost, List<String> limits) {
     List<String> limits = new ArrayList<>();
     List<String> counted = new ArrayList<>();
     List<String> bare = new ArrayList<>();
-    double cost = 0;
+    double muSquared = 0;
     for (RunDefinition one = run; one != null; ) {
-      (one.hasNoise() ? counted : bare).addFirst(one.id());
-      cost += one.hasNoise() ? RecordPrivacy.cost(one.definition().getPrivacy().getEpsilon()) : 0;
+      (one.hasDifferentialPrivacy() ? counted : bare).addFirst(one.id());
+      muSquared +=
+          one.hasDifferentialPrivacy()
+              ? RecordPrivacy.muSquared(one.definition().getPrivacy().getEpsilon())
+              : 0;
       var from = one.continuesFrom();
       if (from.isEmpty() && one.definition().getModel() != null) {
         limits.add("Records that the first weights were trained on are not protected.");
@@ -54,7 +57,7 @@ public record Protection(double cost, List<String> limits) {
     limits.add(
         "Not covered: other runs on the same records, test data, and the means, words and class"
             + " shares in the definition.");
-    return new Protection(cost, limits);
+    return new Protection(muSquared, limits);
   }
 
   /** Sentences about a run; none if it has no noise. */
@@ -71,10 +74,10 @@ public record Protection(double cost, List<String> limits) {
 
   private List<String> lines(String start) {
     String first =
-        start.formatted(RecordPrivacy.epsilonText(cost))
+        start.formatted(RecordPrivacy.epsilonText(muSquared))
             + " knows everything except whether one record was used, guesses right in at most "
-            + (int) Math.ceil(100 * RecordPrivacy.rightGuesses(cost))
+            + (int) Math.ceil(100 * RecordPrivacy.rightGuesses(muSquared))
             + " of 100 cases. Chance is 50.";
-    return cost == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
+    return muSquared == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
   }
 }

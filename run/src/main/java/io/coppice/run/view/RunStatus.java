@@ -89,8 +89,9 @@ public record RunStatus(
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
       // They misread such a run, so the reasons that they give are wrong.
-      if (run.run().hasNoise() || run.run().continuesFrom().isPresent()) {
-        String feature = run.run().hasNoise() ? "privacy.epsilon" : "a run that continues another";
+      if (run.run().hasDifferentialPrivacy() || run.run().continuesFrom().isPresent()) {
+        String feature =
+            run.run().hasDifferentialPrivacy() ? "privacy.epsilon" : "a run that continues another";
         for (String agent : run.troubledOldAgents()) {
           missing.put(agent, "must upgrade: its Coppice is too old for " + feature);
         }

@@ -450,10 +450,10 @@ public final class RunView implements AutoCloseable {
 
   /** How much of the run's own budget its sums have used; empty without noise. */
   public Optional<String> spent() {
-    if (!run.hasNoise()) {
+    if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
-    double cost = RecordPrivacy.costOfRound(run);
+    double cost = RecordPrivacy.muSquaredPerRound(run);
     return Optional.of(
         "epsilon %s of %s is spent"
             .formatted(

@@ -78,7 +78,7 @@ class DataDefaultsTest {
     RunDraft draft = new RunDraft().set("model.file=" + pipeline);
     Dataset fitted = definition(draft, data).fit(data);
     float[] first = new float[4];
-    fitted.copyImage(0, first, 0);
+    fitted.copySample(0, first, 0);
     assertThat(first).containsExactly(5.5f, 2, 3.5f, 1.5f);
     assertThat(fitted.notes()).isEmpty();
   }
@@ -95,7 +95,7 @@ class DataDefaultsTest {
     }
     Dataset data = Datasets.open(directory.resolve("photos"), Split.TRAIN);
     float[] first = new float[3 * 32 * 32];
-    definition(new RunDraft(), data).fit(data).copyImage(0, first, 0);
+    definition(new RunDraft(), data).fit(data).copySample(0, first, 0);
     assertThat(first[0]).isEqualTo(1);
     assertThat(first[1]).isZero();
   }

@@ -186,7 +186,7 @@ class AdaptationTest {
     float[][] images = new float[data.size()][side * side];
     float[] image = new float[SIDE * SIDE];
     for (int s = 0; s < images.length; s++) {
-      data.copyImage(s, image, 0);
+      data.copySample(s, image, 0);
       for (int i = 0; i < image.length; i++) {
         images[s][i / SIDE / factor * side + i % SIDE / factor] += image[i] / factor / factor;
       }
@@ -202,7 +202,7 @@ class AdaptationTest {
     double sin = Math.sin(Math.toRadians(degrees));
     double cos = Math.cos(Math.toRadians(degrees));
     for (int s = 0; s < images.length; s++) {
-      data.copyImage(s, image, 0);
+      data.copySample(s, image, 0);
       for (int i = 0; i < image.length; i++) {
         double x = i % SIDE - middle;
         double y = Math.floorDiv(i, SIDE) - middle;

@@ -74,11 +74,12 @@ class RecordPrivacyTest {
   void figuresForPeopleNeverPromiseTooMuch() {
     assertThat(
             Stream.of(0.1, 0.85, 1.0, 3.0, 8.0, 8.01, 10.0)
-                .map(RecordPrivacy::cost)
+                .map(RecordPrivacy::muSquared)
                 .map(RecordPrivacy::epsilonText))
         .containsExactly("0.1", "0.85", "1", "3", "8", "8.1", "10");
     assertThat(RecordPrivacy.epsilonText(0)).isEqualTo("0");
-    assertThat(RecordPrivacy.epsilon(1000 * RecordPrivacy.cost(8), 1e-5)).isBetween(1600.0, 1620.0);
+    assertThat(RecordPrivacy.epsilon(1000 * RecordPrivacy.muSquared(8), 1e-5))
+        .isBetween(1600.0, 1620.0);
   }
 
   @Test

@@ -37,7 +37,7 @@ import java.util.stream.IntStream;
  * Tells a partner what the common model is worth for it, beside a model of its own data alone. It
  * computes only while no run needs the device, and writes nothing to the log.
  */
-final class Worth {
+final class LocalBaseline {
 
   /** A run that continues may be short, but a model from scratch must get a fair chance. */
   private static final int LEAST_STEPS = 2_000;
@@ -51,7 +51,7 @@ final class Worth {
   private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
   private final Set<String> trained = new HashSet<>();
 
-  Worth(PartnerHome home, Log log, SharedDevice device, Consumer<String> say) {
+  LocalBaseline(PartnerHome home, Log log, SharedDevice device, Consumer<String> say) {
     this.home = home;
     this.log = log;
     this.device = device;
@@ -150,8 +150,8 @@ final class Worth {
   /** Trains the run's network without pruning, at the run's learning rates. */
   private String alone(RunDefinition run, Dataset train, Dataset test) {
     // A run with noise takes one step on all records, which would be no fair chance.
-    int steps = run.hasNoise() ? 5 : run.definition().getTraining().getLocalSteps();
-    int batch = run.hasNoise() ? 20 : run.definition().getTraining().getBatchSize();
+    int steps = run.hasDifferentialPrivacy() ? 5 : run.definition().getTraining().getLocalSteps();
+    int batch = run.hasDifferentialPrivacy() ? 20 : run.definition().getTraining().getBatchSize();
     float[] model =
         run.continuesFrom().isPresent() ? run.initialParameters() : InitialModel.of(log, run);
     Mask all = Mask.full(run.layout());

@@ -11,7 +11,7 @@ import java.util.Set;
  * @param words in lower case
  * @param numbers that a table has instead of a value, such as -9999
  */
-record Gaps(Set<String> words, Set<Float> numbers) {
+record MissingValues(Set<String> words, Set<Float> numbers) {
 
   /** What tools write. A dash or 'none' may be a class, so they are no gaps. */
   private static final Set<String> USUAL =
@@ -31,7 +31,7 @@ record Gaps(Set<String> words, Set<Float> numbers) {
   }
 
   /** The usual ones and others. */
-  static Gaps with(List<String> own) {
+  static MissingValues with(List<String> own) {
     Set<String> words = new HashSet<>(USUAL);
     Set<Float> numbers = new HashSet<>();
     for (String gap : own) {
@@ -42,7 +42,7 @@ record Gaps(Set<String> words, Set<Float> numbers) {
         numbers.add(number);
       }
     }
-    return new Gaps(Set.copyOf(words), Set.copyOf(numbers));
+    return new MissingValues(Set.copyOf(words), Set.copyOf(numbers));
   }
 
   /**

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** The values of a data set in memory. */
-interface Pixels {
+interface Samples {
 
   /** Writes an image's values to {@code target} from {@code offset} on. */
   void copy(int image, float[] target, int offset);
@@ -21,7 +21,7 @@ interface Pixels {
    *
    * @return empty if that is not possible
    */
-  default Optional<Pixels> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
+  default Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
     return Optional.empty();
   }
 
@@ -50,7 +50,7 @@ interface Pixels {
    * @param samples those that count
    * @param persons of each of these samples
    */
-  default Pixels withoutRareValues(int[] samples, long[] persons, Notes notes) {
+  default Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
     return this;
   }
 
@@ -60,7 +60,7 @@ interface Pixels {
    * @param usual what runs on published data usually do; empty for other pictures
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record OfBytes(byte[] bytes, int imageSize, Optional<PixelScaling> usual) implements Pixels {
+  record OfBytes(byte[] bytes, int imageSize, Optional<PixelScaling> usual) implements Samples {
 
     private static final float[] FRACTIONS = new float[256];
 
@@ -95,11 +95,11 @@ interface Pixels {
 
   /** Measurements, one array per sample. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record OfFloats(float[][] images) implements Pixels {
+  record OfFloats(float[][] images) implements Samples {
 
     /** An array does not say which of its dimensions are channels. */
     @Override
-    public Optional<Pixels> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
+    public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
       List<Integer> lengths = found.lengths();
       boolean isSameSize = found.imageSize() == wanted.imageSize();
       if (lengths.equals(wanted.lengths())
@@ -118,7 +118,7 @@ interface Pixels {
   }
 
   /** Samples whose rows become columns, such as signals that were stored step by step. */
-  record Transposed(Pixels pixels, int rows, int columns) implements Pixels {
+  record Transposed(Samples pixels, int rows, int columns) implements Samples {
 
     @Override
     public void copy(int image, float[] target, int offset) {
@@ -131,7 +131,7 @@ interface Pixels {
   }
 
   /** Values that are rounded at some positions in a sample. */
-  record Rounded(Pixels pixels, Map<Integer, Levels> levels) implements Pixels {
+  record Rounded(Samples pixels, Map<Integer, Levels> levels) implements Samples {
     @Override
     public void copy(int image, float[] target, int offset) {
       pixels.copy(image, target, offset);
@@ -140,7 +140,7 @@ interface Pixels {
   }
 
   /** Values with limits for each position in a sample. */
-  record Clamped(Pixels pixels, List<Bounds> bounds) implements Pixels {
+  record Clamped(Samples pixels, List<Bounds> bounds) implements Samples {
 
     @Override
     public void copy(int image, float[] target, int offset) {
@@ -152,7 +152,7 @@ interface Pixels {
   }
 
   /** Values with a scaling for each channel, which has {@code plane} values. */
-  record Scaled(Pixels pixels, PixelScaling scaling, int plane) implements Pixels {
+  record Scaled(Samples pixels, PixelScaling scaling, int plane) implements Samples {
 
     @Override
     public String name(int image) {
@@ -170,7 +170,7 @@ interface Pixels {
     }
 
     @Override
-    public Pixels withoutRareValues(int[] samples, long[] persons, Notes notes) {
+    public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
       return new Scaled(pixels.withoutRareValues(samples, persons, notes), scaling, plane);
     }
 
