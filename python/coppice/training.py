@@ -11,7 +11,7 @@ import numpy.typing as npt
 import torch
 from torch.utils.data import DataLoader, Dataset, IterableDataset, default_collate
 
-from coppice.anonymity import Anonymity
+from coppice.anonymity import LEAST_PEOPLE, Anonymity
 from coppice.answers import answers, judged, middle
 from coppice.compact import without_cut_units
 from coppice.lots import ChangedError, Lots, content
@@ -193,7 +193,11 @@ class TorchTrainer:
         self.lots = Lots(self.data, path, secret)
 
     def private_samples(self) -> int:
-        return len(self.anonymous(self.lots.usable())) if self.lots else self.samples
+        """Ten of them may be left out as rare. Otherwise a small site would refuse, and so reveal a rare class."""
+        if not self.lots:
+            return self.samples
+        usable = self.lots.usable()
+        return min(len(usable), len(self.anonymous(usable)) + 2 * LEAST_PEOPLE)
 
     def anonymous(self, usable: Sequence[int]) -> Sequence[int]:
         """Those that a private run without noise may use. Only the script understands the batches of a step."""
@@ -286,7 +290,7 @@ class TorchTrainer:
         count = work.steps * work.batch
         if work.seed is None:
             usable = self.anonymous(self.lots.use()) if self.lots else range(self.samples)
-            if self.lots and (fault := too_few(len(usable))):
+            if self.lots and (fault := too_few(self.private_samples())):
                 raise Refused(f"Your data have changed: {fault}.", "SAMPLES")
             drawn = [secrets.choice(usable) for _ in range(count)]
         else:

@@ -5,6 +5,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.RunDefinition;
 import java.util.Optional;
+import java.util.function.IntConsumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -37,15 +38,27 @@ public record AgentData(
    * @throws DataFormatException if they do not fit the run
    */
   public AgentData fit(RunDefinition run) {
-    return new AgentData(toTrain(run), holdOut.map(run::fit), initialPruning.map(run::fit));
+    return fit(run, _ -> {});
   }
 
-  private Dataset toTrain(RunDefinition run) {
+  /**
+   * @param checkPeople gets their number, in a private run without differential privacy
+   */
+  AgentData fit(RunDefinition run, IntConsumer checkPeople) {
+    return new AgentData(
+        toTrain(run, checkPeople), holdOut.map(run::fit), initialPruning.map(run::fit));
+  }
+
+  private Dataset toTrain(RunDefinition run, IntConsumer checkPeople) {
     Dataset fitted = run.fitToTrain(train);
     if (!run.isPrivate()) {
       return Anonymity.withoutWildValues(fitted);
     }
     Dataset chosen = privately.apply(fitted);
-    return run.hasDifferentialPrivacy() ? chosen : Anonymity.protect(chosen);
+    if (run.hasDifferentialPrivacy()) {
+      return chosen;
+    }
+    checkPeople.accept(Anonymity.people(chosen));
+    return Anonymity.protect(chosen);
   }
 }

@@ -337,13 +337,15 @@ public final class EdgeAgent extends Supervised.Work {
       AgentData own = ownData.get();
       // Not sooner: a run that waits for the owner would keep the budget from others.
       identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
-      AgentData fitted = own.fit(run);
+      // The run's classes may leave out all but a few.
+      AgentData fitted =
+          own.fit(
+              run, people -> refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(people)));
       if (run.hasDifferentialPrivacy()) {
         // Noise does not hide a refusal, so none may depend on the values of records.
         LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
       } else if (run.isPrivate()) {
-        // The run's classes may leave out all but a few.
-        refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(fitted.train().people()));
+
         refuseIf(AbsenceReason.DATA, Consent.scalingFault(fitted.train(), run.definition()));
       }
       fitted.train().notes().forEach(note -> LOG.warn("run {}: {}", run.id(), note));

@@ -206,7 +206,8 @@ public final class OwnData {
     used.notes().stream()
         .filter(note -> !data.notes().contains(note))
         .forEach(note -> say.accept("Run " + run.id() + ": " + note));
-    if (used.people() >= LEAST && Consent.scalingFault(used, run.definition()).isEmpty()) {
+    if (Anonymity.people(chosen) >= LEAST
+        && Consent.scalingFault(used, run.definition()).isEmpty()) {
       all.remember(lot); // otherwise the agent stays away
       ofRun.remember(chosen);
     }

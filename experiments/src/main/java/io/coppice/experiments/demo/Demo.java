@@ -131,8 +131,8 @@ public record Demo(
               .mapToInt(own -> own.train().size() - own.fit(defined).train().size())
               .sum();
       say(
-          "Agents hide what fewer than five of their people have: rare words, extreme values, and %s.",
-          Figures.count(unused, "whole sample"));
+          "Agents hide what fewer than five of their people have: words, numbers and classes. That leaves out %s.",
+          Figures.count(unused, "sample"));
     }
     say(
         "Kafka at %s, schema registry at %s",

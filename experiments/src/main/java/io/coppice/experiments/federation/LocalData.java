@@ -2,6 +2,7 @@ package io.coppice.experiments.federation;
 
 import io.coppice.agent.AgentData;
 import io.coppice.agent.DeviceLink;
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.PartitionFile;
@@ -223,14 +224,12 @@ public final class LocalData {
 
   /** Otherwise agents would refuse, and the run would wait for them. */
   private static void checkPeople(RunDefinition run, List<AgentData> agents) {
-    int fewest = agents.stream().mapToInt(agent -> agent.train().people()).min().orElseThrow();
-    if (fewest >= SumRules.LEAST_SAMPLES) { // rare classes may leave fewer
-      fewest =
-          agents.stream()
-              .mapToInt(agent -> UserError.reading("--data", () -> agent.fit(run)).train().people())
-              .min()
-              .orElseThrow();
-    }
+    int fewest =
+        agents.stream()
+            .map(agent -> UserError.reading("--data", () -> run.fitToTrain(agent.train())))
+            .mapToInt(Anonymity::people)
+            .min()
+            .orElseThrow();
     if (fewest < SumRules.LEAST_SAMPLES) {
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"

@@ -57,6 +57,16 @@ public final class Anonymity {
   }
 
   /**
+   * The people who count for the minimum of a private run. Ten of them may be left out by {@link
+   * #protect}. Otherwise a small site would refuse because of a rare class, and so reveal it.
+   */
+  public static int people(Dataset fitted) {
+    return Math.min(
+        fitted.people(),
+        withoutRareSamples(withoutDominantPeople(fitted)).people() + 2 * LEAST_PEOPLE);
+  }
+
+  /**
    * The samples for an open run. A definition's scaling ignores the wild values of a few people, so
    * these could become inputs large enough to ruin the training.
    *

@@ -173,6 +173,15 @@ class AnonymityTest {
     assertThat(data.notes().toString()).contains("Left out: 4 of 60");
   }
 
+  @ParameterizedTest
+  @CsvSource({"4, 50", "10, 50", "45, 15"})
+  void onlyManyRareClassesBringASiteBelowTheMinimum(int rare, int counted) throws IOException {
+    assertThat(
+            Anonymity.people(
+                table("x,label", 50, i -> i + ".5," + (i < rare ? "rare" + i / 4 : "usual"))))
+        .isEqualTo(counted);
+  }
+
   @Test
   void onePersonDoesNotFillTheBatches() throws IOException {
     Dataset data =
