@@ -1,5 +1,6 @@
 package io.coppice.testing;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -11,6 +12,8 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A program that runs as a process. A test can kill, freeze, terminate and restart it. The output
@@ -104,7 +107,7 @@ public final class JavaProcess implements AutoCloseable {
     command.addAll(JVM);
     command.addAll(jvmArguments);
     command.add("-Xmx" + heapMegabytes + "m");
-    command.addAll(List.of("-cp", System.getProperty("java.class.path")));
+    command.addAll(List.of("-cp", classPath()));
     command.addAll(List.of(Leash.class.getName(), main.getName()));
     command.addAll(arguments);
     ProcessBuilder builder = new ProcessBuilder(command);
@@ -259,5 +262,17 @@ public final class JavaProcess implements AutoCloseable {
     if (process != null) {
       kill();
     }
+  }
+
+  /**
+   * A program from a jar gets only jars. With a second logback-test.xml, it would print warnings.
+   */
+  private String classPath() {
+    boolean isInJar =
+        main.getProtectionDomain().getCodeSource().getLocation().getPath().endsWith(".jar")
+            && jvmArguments.stream().noneMatch(argument -> argument.startsWith("-javaagent"));
+    return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
+        .filter(entry -> !isInJar || entry.endsWith(".jar"))
+        .collect(Collectors.joining(File.pathSeparator));
   }
 }
