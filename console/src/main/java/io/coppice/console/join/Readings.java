@@ -36,8 +36,8 @@ import java.util.stream.Stream;
  * says how samples become inputs: label, classes, columns, words and scaling.
  */
 /*
- *  Each reading has a file with the answer and a description. The agent writes those that need an answer, so a terminal can
- *  answer for a service without reading the data.
+ *  Each reading has a file with the answer and a description. The agent writes those that need an
+ *  answer, so a terminal can answer for a service without reading the data.
  */
 record Readings(PartnerHome home) {
 

@@ -17,8 +17,8 @@ import java.util.stream.IntStream;
  * column.
  */
 /*
- *  An operator can find out whether a definition matches. So an outline has no count, no scaling and no rare word,
- *  and the operator cannot move any of its thresholds.
+ *  An operator can find out whether a definition matches. So an outline has no count, no scaling
+ *  and no rare word, and the operator cannot move any of its thresholds.
  */
 public final class Outline {
 
