@@ -75,7 +75,7 @@
       <classifier>${zstd.platform}</classifier>
       <scope>runtime</scope>
     </dependency>
-    <!-- Pictures: WebP, and how a camera was held. -->
+    <!-- Images: WebP, and how a camera was held. -->
     <dependency>
       <groupId>com.twelvemonkeys.imageio</groupId>
       <artifactId>imageio-webp</artifactId>

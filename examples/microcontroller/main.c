@@ -1,9 +1,9 @@
-/* Asks digits.c, from 'coppice model export', which digit a picture shows. See docs/microcontrollers.md. */
+/* Asks digits.c, from 'coppice model export', which digit an image shows. See docs/microcontrollers.md. */
 int digits_predict(const float input[784], float output[10]);
 extern const char *const digits_classes[];
 int puts(const char *line);
 
-static const char picture[] =
+static const char image[] =
     "                            "
     "                            "
     "                            "
@@ -35,7 +35,7 @@ static const char picture[] =
 
 int main(void) {
   static float pixels[28 * 28], logits[10];
-  for (int i = 0; i < 28 * 28; i++) pixels[i] = picture[i] == '#' ? 1 : picture[i] == '+' ? 0.5f : 0;
+  for (int i = 0; i < 28 * 28; i++) pixels[i] = image[i] == '#' ? 1 : image[i] == '+' ? 0.5f : 0;
   puts(digits_classes[digits_predict(pixels, logits)]);
   return 0;
 }

@@ -17,7 +17,7 @@ LEAST_PEOPLE = 5
 class Anonymity:
     """For pairs of input and target: leaves out rare classes, and limits numbers to those that five samples reach.
 
-    It limits rows of a table and numbers to predict. Pictures, sequences and tokens stay as they are.
+    It limits rows of a table and numbers to predict. Images, sequences and tokens stay as they are.
     """
 
     def __init__(self, data: Dataset[Any], usable: Sequence[int], has_classes: bool) -> None:

@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from coppice.model import Snapshot
 from coppice.noise import cost_of_round
 from coppice.partner import EPOCH, Partner, is_signed, public_bytes, today, voucher_content, write_secret
-from coppice.privacy import UNSIGNED, Numbers, hkdf_expand, hkdf_extract, noise, opened, reach, total
+from coppice.privacy import UNSIGNED, Numbers, hkdf_expand, hkdf_extract, noise, opened, sensitivity, total
 from coppice.records import Record, digest, integer, octets, text
 from coppice.refused import Refused
 from coppice.relay import Log
@@ -141,7 +141,7 @@ class Keeper:
             count = part.stop - part.start
             pads = [secret.pad(kind, shard, count) for secret in secrets if secret]
             taken = -total([np.zeros(count, UNSIGNED[kind]), *pads])
-            if self.run.has_noise and kind == "DELTA":  # agents send no other kind in such a run
+            if self.run.has_differential_privacy and kind == "DELTA":  # agents send no other kind in such a run
                 taken += self.noise(number, list_digest, shard, count)
             return taken.tobytes()
 
@@ -158,13 +158,13 @@ class Keeper:
         """All the noise that the guarantee needs. Two answers must have the same, or their mean would have less."""
         keys = hkdf_extract(b"".join(key.private_bytes_raw() for key in self.memory.keys))
         secret = hkdf_expand(keys, digest("Noise", octets(self.run.digest), integer(number), octets(list_digest)))
-        deviation = reach(self.run.definition, number) / math.sqrt(cost_of_round(self.run.definition))
+        deviation = sensitivity(self.run.definition, number) / math.sqrt(cost_of_round(self.run.definition))
         return noise(secret, shard, count, deviation)
 
     def is_agreed(self, partners: Keys) -> bool:
         """A sum without a straggler shows as much as a run without it."""
         sets = Sets(self.partner.directory)
-        absence = None if self.run.has_noise else sets.absence(partners)
+        absence = None if self.run.has_differential_privacy else sets.absence(partners)
         if sets.retired(self.run.partners):
             absence, partners = "RETIRED", self.run.partners
         if absence != self.absence:

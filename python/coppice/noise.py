@@ -94,7 +94,7 @@ class Budget:
 
     def reserve(self, run: Run, finished: Container[str]) -> None:
         """Reserves a whole run, so that it cannot get stuck half-way. Finished runs give back their unused rounds."""
-        if run.has_noise:
+        if run.has_differential_privacy:
             lines = {key: line for key, line in self._read().items() if key[2] != RESERVED or key[0] not in finished}
             lines.setdefault((run.id, run.digest.hex(), RESERVED), (cost_of_round(run.definition), run.last_round + 1))
             self._write(run, lines)

@@ -39,7 +39,7 @@ def unit(run: Record, kind: str) -> float:
     return math.ldexp(1, exponent - (fraction == 0.5))
 
 
-def reach(run: Record, number: int) -> float:
+def sensitivity(run: Record, number: int) -> float:
     """The longest vector that a record may add to the sum of a round with noise, in units."""
     return float(run["training"]["learningRate"] * run["training"]["learningRateDecay"]**number) / unit(run, "DELTA")
 

@@ -31,7 +31,7 @@ def run_faults(run: Run, partner: Partner, open_runs: bool) -> Iterator[Fault]:
             yield f"it knows {partner.name} by another key; ask the operator for a new run", "KEYS"
         if partner.name not in run.definition["privacy"]["keepers"]:
             yield f"{partner.name} is not one of its keepers", "PRIVACY"
-        faults = noise_faults(run.definition) if run.has_noise else sum_faults(run.definition, run.last_round)
+        faults = noise_faults(run.definition) if run.has_differential_privacy else sum_faults(run.definition, run.last_round)
         yield from ((fault, "CONSENT") for fault in faults)
     elif not open_runs:
         yield "it is open, so everybody could read your updates; allow that with open_runs=True", "PRIVACY"
@@ -51,7 +51,7 @@ def trainer_faults(run: Run, trainer: Trainer) -> Iterator[Fault]:
         yield "updates count by the number of samples in it; define it without training.weights", "NETWORK"
     if fault := trainer.rehearse():
         yield fault, "NETWORK"
-    if run.has_noise:  # it does not hide a refusal, so none may depend on the values of records
+    if run.has_differential_privacy:  # it does not hide a refusal, so none may depend on the values of records
         if fault := trainer.record_fault():
             yield fault, "NETWORK"
     elif run.is_private:
@@ -112,8 +112,8 @@ def sum_faults(definition: Record, last_round: int) -> Iterator[str]:
     optimiser = training["serverOptimiser"]
     model = definition["model"]
     weights = model["tensors"][0]["shape"] if model and model["onnx"] else []
-    picture = definition["architecture"]["inputShape"][1:]
-    begins_with_convolution = any(size < whole for size, whole in zip(weights[2:], picture, strict=False))
+    image = definition["architecture"]["inputShape"][1:]
+    begins_with_convolution = any(size < whole for size, whole in zip(weights[2:], image, strict=False))
     if optimiser != "PLAIN" and not begins_with_convolution:
         yield "sums could show single samples in it; define it with training.server-optimiser=plain"
     largest = LARGEST_ADAM_RATE if optimiser == "ADAM" else LARGEST_SERVER_RATE

@@ -53,7 +53,7 @@ class Run:
         return bool(self.definition["privacy"])
 
     @property
-    def has_noise(self) -> bool:
+    def has_differential_privacy(self) -> bool:
         """Whether it protects single records with differential privacy."""
         return self.is_private and self.definition["privacy"].get("epsilon") is not None
 

@@ -25,11 +25,11 @@ class Sets:
         answers = [answer for answer, keys in self._lines() if keys == partners.items() and answer in ("yes", "no")]
         return answers[-1] if answers else None
 
-    def absence(self, partners: Keys, has_noise: bool = False) -> str | None:
+    def absence(self, partners: Keys, has_differential_privacy: bool = False) -> str | None:
         """The reason for the operator, unless the owner has agreed. With noise, it is enough to know everybody."""
         if self.retired(partners):
             return "RETIRED"
-        answer = self.answer(partners) or ("yes" if has_noise and self.knows(partners) else None)
+        answer = self.answer(partners) or ("yes" if has_differential_privacy and self.knows(partners) else None)
         return None if answer == "yes" else "DECLINED" if answer else "UNANSWERED"
 
     def knows(self, partners: Keys) -> bool:

@@ -160,7 +160,7 @@ class TakingPart:
         forget(self.partner, self.runs.finished)
         needed = [
             run.partners for run, _, _ in self.waiting
-            if self._has_keepers(run) and self.sets.absence(run.partners, run.has_noise)]
+            if self._has_keepers(run) and self.sets.absence(run.partners, run.has_differential_privacy)]
         for agent in self.agents:
             self._note_failure(agent)
             if agent.keeper and (question := agent.keeper.question):
@@ -208,7 +208,7 @@ class TakingPart:
         if is_finished and run.id != self.wanted:
             return None
         needs_keeper = run.is_private and not is_finished
-        absence = self.sets.absence(run.partners, run.has_noise)
+        absence = self.sets.absence(run.partners, run.has_differential_privacy)
         needed = "yes to its partners" if absence else "limit for epsilon"
         absence = absence or ("UNANSWERED" if self._needs_limit(waiting) else None)
         if needs_keeper and absence:
@@ -231,14 +231,14 @@ class TakingPart:
             return None
         if not run.is_private:
             print(f"Run {run.id} is open: everybody can read your updates.", flush=True)
-        elif run.has_noise and trainer:
+        elif run.has_differential_privacy and trainer:
             print(promise(run), flush=True)
         self.agents.append(Agent(self.log, run, self.partner, keeper, trainer, self.tasks))
         self.agents[-1].start(self._ended)
         return None
 
     def _needs_limit(self, waiting: Waiting) -> bool:
-        return bool(waiting.run.has_noise and waiting.trainer and not self.budget.limit())
+        return bool(waiting.run.has_differential_privacy and waiting.trainer and not self.budget.limit())
 
     def _stay_away(self, run: Run, who: list[str], why: Refused) -> None:
         self.partner.report(self.log, run, who, why.reason)

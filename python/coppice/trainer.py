@@ -24,7 +24,7 @@ class Work:
     seed: list[int] | None  # of the batches; without it, nobody may be able to guess them
     needs_gradients: bool  # also those of pruned weights
     class_weights: list[float] | None = None  # how much a sample of each class counts
-    reach: float | None = None  # with noise: the longest vector that a record may add, in whole numbers
+    sensitivity: float | None = None  # with noise: the longest vector that a record may add, in whole numbers
 
 
 @dataclass(frozen=True)

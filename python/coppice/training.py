@@ -301,7 +301,7 @@ class TorchTrainer:
             drawn = [int(epochs[i // self.samples][i % self.samples]) for i in range(first, first + count)]
         return [drawn[start:start + work.batch] for start in range(0, count, work.batch)]
 
-    def train_records(self, work: Work, reach: float) -> Trained:
+    def train_records(self, work: Work, sensitivity: float) -> Trained:
         """Sums the steps of all samples, each cut to length 1. With lots, one new sample could let 49 others in."""
         numbers, losses = np.zeros(len(self.network), np.int64), []
         active = self.network.split(torch.from_numpy(work.mask))
@@ -321,15 +321,15 @@ class TorchTrainer:
             gradient = np.where(work.mask, joined(gradients), 0).astype(np.float64)
             length = float(np.linalg.norm(gradient))
             if np.isfinite(length):
-                numbers -= (gradient * (MARGIN * reach / max(1, length))).astype(np.int64)  # towards 0
+                numbers -= (gradient * (MARGIN * sensitivity / max(1, length))).astype(np.int64)  # towards 0
                 losses.append(float(loss))
         if left_out := self.samples - len(losses):
             print(f"{left_out} of {self.samples} samples are left out: {reason}.", flush=True)
         return Trained(numbers.astype(np.float32), np.zeros(0, np.float32), float(np.mean(losses)) if losses else None)
 
     def train(self, work: Work) -> Trained:
-        if work.reach is not None:
-            return self.train_records(work, work.reach)
+        if work.sensitivity is not None:
+            return self.train_records(work, work.sensitivity)
         if work.seed is not None or not self.lots:
             return self.train_on(self.data, work)
         for remedy in (self.lots.read, self.lots.give_up):  # samples that change twice in a row are random

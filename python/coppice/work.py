@@ -9,7 +9,7 @@ import numpy as np
 from coppice.model import Snapshot
 from coppice.noise import Budget
 from coppice.partner import Partner
-from coppice.privacy import Blinder, reach, unit
+from coppice.privacy import Blinder, sensitivity, unit
 from coppice.records import Floats, Record, encode_values
 from coppice.refused import Refused
 from coppice.relay import Log
@@ -66,7 +66,7 @@ class LocalWork:
             number, training["localSteps"], training["batchSize"],
             training["learningRate"] * training["learningRateDecay"] ** number,
             asked.start.active(), asked.start.mask, None if self.run.is_private else seed, self._needs_gradients(),
-            class_weights(self.run.definition), reach(self.run.definition, number) if self.run.has_noise else None))
+            class_weights(self.run.definition), sensitivity(self.run.definition, number) if self.run.has_differential_privacy else None))
         seconds = time.monotonic() - begin
         if not np.isfinite(trained.delta).all():
             raise Refused(
@@ -85,7 +85,7 @@ class LocalWork:
         if self.run.is_private:
             blinder = Blinder(self.run.definition, self.run.digest, number, self.partner.agent, asked.keepers)
             statement["blinding"] = {"start": asked.start.digest(), "encapsulations": blinder.encapsulations}
-            if self.run.has_noise:
+            if self.run.has_differential_privacy:
                 Budget(self.partner.directory).spend(self.run, asked.keepers, number)
                 vectors["DELTA"] = self._within_range(number, vectors["DELTA"])
             self._warn_of_clipping(number, vectors["DELTA"])

@@ -72,7 +72,7 @@ def test_data_may_change_while_the_script_runs(tmp_path: Path, capsys: pytest.Ca
 def test_random_samples_cannot_be_counted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     class Augmented(list):
         def __getitem__(self, index: Any) -> Any:
-            return {"picture": torch.rand(4), "label": index}
+            return {"image": torch.rand(4), "label": index}
 
     assert len(Lots(Augmented(range(60)), tmp_path / "samples", b"key").use()) == 60
     assert "take care yourself" in capsys.readouterr().out and not list(tmp_path.iterdir())

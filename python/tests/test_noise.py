@@ -13,7 +13,7 @@ from torch.utils.data import Subset, TensorDataset
 
 import coppice
 from coppice.noise import Budget, cost_of_round, epsilon_of
-from coppice.privacy import noise, reach, unit
+from coppice.privacy import noise, sensitivity, unit
 from coppice.questions import Questions
 from coppice.records import Record
 from coppice.rules import noise_faults
@@ -45,7 +45,7 @@ def test_agrees_with_reference_values(rounds: int, deviation: float, delta: floa
 def test_unit_and_deviation_are_those_of_java() -> None:
     definition = run().definition
     assert unit(definition, "DELTA") == 2.0**-17
-    assert reach(definition, 0) / math.sqrt(cost_of_round(definition)) == pytest.approx(55_630.4, abs=0.1)
+    assert sensitivity(definition, 0) / math.sqrt(cost_of_round(definition)) == pytest.approx(55_630.4, abs=0.1)
 
 
 def test_noise_is_normal_and_repeats_only_for_the_same_shard() -> None:
@@ -63,7 +63,7 @@ def test_every_record_adds_a_limited_part_of_its_own() -> None:
     inputs, targets = samples(6).tensors
     inputs = inputs * torch.tensor([1, 1, math.nan, 1e30, 1e3, 1]).view(-1, 1)
     whole = TorchTrainer(model, TensorDataset(inputs, targets), cross_entropy, "cpu", None)
-    asked = work(whole.network, mask=np.arange(len(whole.network)) % 3 > 0, reach=1000.0)
+    asked = work(whole.network, mask=np.arange(len(whole.network)) % 3 > 0, sensitivity=1000.0)
     parts = []
     for i in range(6):
         alone = whole.fork()
@@ -99,7 +99,7 @@ def test_a_record_does_not_shift_the_random_numbers_of_others() -> None:
             seed(0)
         model = torch.nn.Sequential(torch.nn.Linear(4, 16), torch.nn.Dropout(0.5), torch.nn.Linear(16, 3))
         trainer = TorchTrainer(model, Subset(Augmented(*tensors), chosen), cross_entropy, "cpu", None)
-        return trainer.train(work(trainer.network, reach=1000.0, round=number)).delta
+        return trainer.train(work(trainer.network, sensitivity=1000.0, round=number)).delta
 
     assert 0 < np.linalg.norm(update(range(60)) - update(range(1, 60))) <= 1000
     assert np.linalg.norm(update(range(60)) - update(range(60), 1)) > 1000  # each round draws again
@@ -113,7 +113,7 @@ def test_a_record_that_fails_adds_nothing(capsys: pytest.CaptureFixture[str]) ->
             return super().__getitem__(index)
 
     trainer = TorchTrainer(torch.nn.Linear(4, 3), Broken(*samples(6).tensors), cross_entropy, "cpu", None)
-    asked = work(trainer.network, reach=1000.0)
+    asked = work(trainer.network, sensitivity=1000.0)
     with_it = trainer.train(asked).delta
     assert "1 of 6 samples are left out: sample 5 fails with OSError" in capsys.readouterr().out
     trainer.data = Subset(trainer.data, range(5))
@@ -154,7 +154,7 @@ def test_owner_is_asked_for_a_limit_but_not_about_known_partners(
     sets.remember("yes", {"a": b"a", "b": b"b", "c": b"c"})
     sets.remember("no", {"a": b"a", "c": b"c"})
     others = [{"a": b"a", "b": b"b"}, {"a": b"a", "c": b"c"}, {"a": b"a", "x": b"x"}]
-    assert [sets.absence(keys, has_noise=True) for keys in others] == [None, "DECLINED", "UNANSWERED"]
+    assert [sets.absence(keys, has_differential_privacy=True) for keys in others] == [None, "DECLINED", "UNANSWERED"]
     answers = iter(["yes", "3"])
     monkeypatch.setattr("builtins.input", lambda _: next(answers))
     questions = Questions("a", sets)

@@ -54,7 +54,7 @@ class MisleadingDataTest {
   }
 
   @Test
-  void picturesInTheShapeOfCifarAreNotScaledLikeIt() throws IOException {
+  void imagesInTheShapeOfCifarAreNotScaledLikeIt() throws IOException {
     CommandRun run =
         CommandRun.of("data", "check", CASES.resolve("ten-colours").toString(), "--definition");
     Path file = Files.writeString(directory.resolve("run.yaml"), run.out());

@@ -2,7 +2,7 @@ package io.coppice.pruning;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.training.ClassAnswers;
+import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
@@ -17,8 +17,8 @@ class PatienceTest {
 
   private static Optional<String> take(Patience patience, RunDefinition run, int round, int right) {
     List<Integer> correct = List.of(right, right, right);
-    ClassAnswers answers =
-        new ClassAnswers(List.of(50, 50, 50), List.of(50, 50, 50), correct, OptionalDouble.empty());
+    ClassMetrics answers =
+        new ClassMetrics(List.of(50, 50, 50), List.of(50, 50, 50), correct, OptionalDouble.empty());
     return patience.take(
         EvaluationRecords.toLog(run, round, "test", new Evaluation(answers, 0.5, 150), 1, 0));
   }

@@ -2,8 +2,8 @@ package io.coppice.run;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.PictureFit;
-import io.coppice.learning.data.PictureFormat;
+import io.coppice.learning.data.ImageFit;
+import io.coppice.learning.data.ImageFormat;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.Target;
 import io.coppice.schemas.Architecture;
@@ -34,11 +34,11 @@ public final class LogData {
 
   private static DataSpec read(DataDefinition data, DataSpec numbered) {
     boolean isNumbered = data.getClasses().isEmpty() && data.getTargetMean() == null;
-    PictureFormat pictures =
-        new PictureFormat(
+    ImageFormat images =
+        new ImageFormat(
             data.getPictureSize(),
-            PictureFormat.Colours.valueOf(data.getPictureColours().name()),
-            PictureFit.valueOf(data.getPictureFit().name()));
+            ImageFormat.Colours.valueOf(data.getPictureColours().name()),
+            ImageFit.valueOf(data.getPictureFit().name()));
     return new DataSpec(
         Optional.of(data.getLabel()).filter(label -> !label.isEmpty()),
         isNumbered ? numbered.classes() : data.getClasses(),
@@ -48,13 +48,13 @@ public final class LogData {
         data.getMeans(),
         data.getDeviations(),
         data.getLeftOut(),
-        Optional.of(pictures).filter(format -> !format.equals(PictureFormat.USUAL)),
+        Optional.of(images).filter(format -> !format.equals(ImageFormat.USUAL)),
         Optional.ofNullable(data.getTargetMean())
             .map(mean -> new Target(mean, data.getTargetDeviation(), data.getTargetUnit())));
   }
 
   /**
-   * How runs of earlier versions scale pictures. Their definitions leave it out, and only CIFAR-10
+   * How runs of earlier versions scale images. Their definitions leave it out, and only CIFAR-10
    * and FEMNIST were scaled.
    */
   private static PixelScaling earlierScaling(Architecture network, boolean isNumbered) {
@@ -84,7 +84,7 @@ public final class LogData {
 
   /** Writes it for a definition. */
   public static DataDefinition write(DataSpec spec) {
-    PictureFormat pictures = spec.pictures().orElse(PictureFormat.USUAL);
+    ImageFormat images = spec.pictures().orElse(ImageFormat.USUAL);
     return DataDefinition.newBuilder()
         .setLabel(spec.label().orElse(""))
         .setClasses(spec.classes())
@@ -95,9 +95,9 @@ public final class LogData {
         .setMeans(spec.means())
         .setDeviations(spec.deviations())
         .setLeftOut(spec.leftOut())
-        .setPictureSize(pictures.size())
-        .setPictureColours(PictureColours.valueOf(pictures.colours().name()))
-        .setPictureFit(PictureFitting.valueOf(pictures.fit().name()))
+        .setPictureSize(images.size())
+        .setPictureColours(PictureColours.valueOf(images.colours().name()))
+        .setPictureFit(PictureFitting.valueOf(images.fit().name()))
         .setTargetMean(spec.target().map(Target::mean).orElse(null))
         .setTargetDeviation(spec.target().map(Target::deviation).orElse(null))
         .setTargetUnit(spec.target().map(Target::unit).orElse(""))

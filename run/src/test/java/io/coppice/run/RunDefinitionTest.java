@@ -68,7 +68,7 @@ class RunDefinitionTest {
   }
 
   @Test
-  void definitionsSayHowPicturesAreScaled() {
+  void definitionsSayHowImagesAreScaled() {
     TrainingRun own =
         new RunDraft()
             .set("model.input=[3, 32, 32]")

@@ -63,7 +63,7 @@ class CompareProcessTest {
       List<RunDefinition> found = kafka.runs();
       assertThat(found).hasSize(runs);
       for (RunDefinition run : found) {
-        // What suits a hundred pictures per agent. Otherwise, comparisons take the papers' five.
+        // What suits a hundred images per agent. Otherwise, comparisons take the papers' five.
         assertThat(run.definition().getTraining().getLocalSteps()).isEqualTo(20);
         try (RunLog log = new RunLog(kafka, run, "read_committed")) {
           log.readOn();

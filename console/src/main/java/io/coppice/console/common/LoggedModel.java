@@ -5,7 +5,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.RunModel;
 import io.coppice.run.user.Figures;
@@ -73,7 +73,7 @@ public final class LoggedModel {
   public static String score(TrainedModel model, Dataset samples) {
     try (Evaluator evaluator = new Evaluator(model.architecture(), model.loss())) {
       Evaluation result = evaluator.evaluate(model.parameters(), model.mask(), samples);
-      return result.answers() instanceof NumberAnswers numbers
+      return result.metrics() instanceof NumberMetrics numbers
           ? "mean absolute error " + Figures.digits(numbers.error(), 4)
           : "accuracy " + Figures.decimals(result.accuracy(), 4);
     }

@@ -10,7 +10,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.PictureFormat;
+import io.coppice.learning.data.ImageFormat;
 import io.coppice.learning.data.Proposal;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
@@ -38,7 +38,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
 
   private static final int MOST_LINES = 30;
 
-  /** Prints classes, columns or a picture, and the command that trains on the data. */
+  /** Prints classes, columns or an image, and the command that trains on the data. */
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
     DataSpec spec = data.spec();
@@ -66,7 +66,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
       out.printf(
           "%nThe first of the samples of %d x %d x %d, %s:%n%n",
           data.channels(), data.height(), data.width(), data.className(0));
-      TextPicture.print(data, 0, out);
+      TextImage.print(data, 0, out);
     } else if (spec.columns().isEmpty()) {
       printChannels(data, spec);
     } else {
@@ -185,9 +185,9 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     err.flush();
     Map<String, Object> definition = new LinkedHashMap<>();
     if (data.areResizable()) {
-      PictureFormat.Colours colours =
-          data.channels() == 1 ? PictureFormat.Colours.GREY : PictureFormat.Colours.RGB;
-      spec = spec.with(new PictureFormat(List.of(data.height(), data.width()), colours, null));
+      ImageFormat.Colours colours =
+          data.channels() == 1 ? ImageFormat.Colours.GREY : ImageFormat.Colours.RGB;
+      spec = spec.with(new ImageFormat(List.of(data.height(), data.width()), colours, null));
     } else if (spec.columns().isEmpty() || data.width() > 1) {
       int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
       definition.put("model", Map.of("input", List.of(channels, data.height(), data.width())));

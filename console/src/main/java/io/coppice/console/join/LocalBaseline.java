@@ -8,7 +8,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.InitialModel;
@@ -174,7 +174,7 @@ final class LocalBaseline {
   private static String score(RunDefinition run, float[] model, Mask mask, Dataset samples) {
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
       Evaluation result = evaluator.evaluate(model, mask, samples);
-      return result.answers() instanceof NumberAnswers numbers
+      return result.metrics() instanceof NumberMetrics numbers
           ? "off by a mean of " + Figures.digits(numbers.error(), 4) + " on"
           : "right on " + Figures.decimals(100 * result.accuracy(), 1) + " % of";
     }

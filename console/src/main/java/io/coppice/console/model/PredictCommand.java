@@ -19,7 +19,7 @@ import picocli.CommandLine.Help.Visibility;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code coppice predict}: classifies test data or new pictures with a model. */
+/** {@code coppice predict}: classifies test data or new images with a model. */
 @Command(
     name = "predict",
     mixinStandardHelpOptions = true,
@@ -75,7 +75,7 @@ public final class PredictCommand extends Subcommand {
   private void checkUnusedWithFrames(String option) {
     if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
       throw UserError.badInput(
-          option + " is about test data, but --frames names new pictures; choose one of them.");
+          option + " is about test data, but --frames names new images; choose one of them.");
     }
   }
 

@@ -25,7 +25,7 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /**
- * Says what pictures show while they arrive, and how many a dense and a pruned model can take per
+ * Says what images show while they arrive, and how many a dense and a pruned model can take per
  * second.
  */
 public final class FramePrediction {
@@ -68,7 +68,7 @@ public final class FramePrediction {
 
   /**
    * @param out receives the answers
-   * @param warmUp time before the first picture, for the just-in-time compiler
+   * @param warmUp time before the first image, for the just-in-time compiler
    */
   public FramePrediction(TrainedModel model, PrintWriter out, Duration warmUp) {
     this.model = model;
@@ -79,10 +79,10 @@ public final class FramePrediction {
   /**
    * Predicts until the frames end.
    *
-   * @param source a folder of pictures, or {@code -} for JPEG pictures on standard input
+   * @param source a folder of images, or {@code -} for JPEG images on standard input
    * @param most number of frames after which to stop
    * @param predictions a file for all answers
-   * @throws UserError if the model does not take pictures, or there are none
+   * @throws UserError if the model does not take images, or there are none
    */
   public void run(String source, int most, Optional<Path> predictions) {
     boolean isStream = source.equals("-");
@@ -108,10 +108,10 @@ public final class FramePrediction {
     if (reading.frames == 0) {
       throw UserError.badInput(
           isStream
-              ? "--frames: Standard input has no JPEG pictures"
+              ? "--frames: Standard input has no JPEG images"
                   + reason()
                   + "; 'ffmpeg -i VIDEO -f mjpeg -' writes them."
-              : "--frames: " + source + " has no pictures" + reason() + ".");
+              : "--frames: " + source + " has no images" + reason() + ".");
     }
     printPace();
   }
@@ -163,7 +163,7 @@ public final class FramePrediction {
   }
 
   private void printPace() {
-    out.printf("%n%s pictures.", count(reading.frames));
+    out.printf("%n%s images.", count(reading.frames));
     if (unusable > 0) {
       out.printf(" Left out: %s more. %s", count(unusable), problem);
     }
@@ -173,7 +173,7 @@ public final class FramePrediction {
     row(table, "pruned", pruned);
     table.print(out);
     out.printf(
-        "%nDecoding a picture takes %s ms. All on one thread.%n", decimals(reading.millis(), 2));
+        "%nDecoding an image takes %s ms. All on one thread.%n", decimals(reading.millis(), 2));
   }
 
   private void row(TextTable table, String name, Pace pace) {

@@ -13,18 +13,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Pictures that come one after the other, without classes. */
+/** Images that come one after the other, without classes. */
 interface Frames {
 
   /**
-   * A picture that is not decoded yet.
+   * An image that is not decoded yet.
    *
    * @param name what the user calls it
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record Frame(String name, byte[] file) {}
 
-  /** Larger files are films, or other things that are no pictures. */
+  /** Larger files are films, or other things that are no images. */
   long LARGEST_FILE = 1 << 28;
 
   /** The next one; waits for it. Empty at the end. */
@@ -50,11 +50,11 @@ interface Frames {
 
   private static Frame read(Path folder, Path file) throws IOException {
     Path name = folder.equals(file) ? file.getFileName() : folder.relativize(file);
-    boolean isPicture = Files.size(file) <= LARGEST_FILE;
-    return new Frame(name.toString(), isPicture ? Files.readAllBytes(file) : new byte[0]);
+    boolean isImage = Files.size(file) <= LARGEST_FILE;
+    return new Frame(name.toString(), isImage ? Files.readAllBytes(file) : new byte[0]);
   }
 
-  /** JPEG pictures one after the other, as ffmpeg and cameras send them. */
+  /** JPEG images one after the other, as ffmpeg and cameras send them. */
   static Frames ofStream(InputStream in) {
     JpegStream stream = new JpegStream(new BufferedInputStream(in, 1 << 16));
     int[] count = new int[1];

@@ -6,10 +6,10 @@ import java.io.InputStream;
 import java.util.Optional;
 
 /**
- * Cuts a stream into its JPEG pictures. Ignores what is between them, such as the headers that
+ * Cuts a stream into its JPEG images. Ignores what is between them, such as the headers that
  * network cameras send.
  *
- * <p>A picture is a list of segments. Each starts with FF and its kind. Compressed pixels follow
+ * <p>An image is a list of segments. Each starts with FF and its kind. Compressed pixels follow
  * after the segment that starts a scan; an FF in them is followed by 0 or a restart marker.
  */
 final class JpegStream {
@@ -18,40 +18,40 @@ final class JpegStream {
   private static final int END = 0xd9;
 
   private final InputStream in;
-  private final ByteArrayOutputStream picture = new ByteArrayOutputStream();
+  private final ByteArrayOutputStream image = new ByteArrayOutputStream();
 
   JpegStream(InputStream in) {
     this.in = in;
   }
 
-  /** The next whole picture; empty if the stream ends before. */
+  /** The next whole image; empty if the stream ends before. */
   Optional<byte[]> next() throws IOException {
     for (int previous = 0, next = in.read(); next >= 0; previous = next, next = in.read()) {
       if (previous == 0xff && next == START) {
-        picture.reset();
-        picture.write(0xff);
-        picture.write(START);
-        return readSegments() ? Optional.of(picture.toByteArray()) : Optional.empty();
+        image.reset();
+        image.write(0xff);
+        image.write(START);
+        return readSegments() ? Optional.of(image.toByteArray()) : Optional.empty();
       }
     }
     return Optional.empty();
   }
 
-  /** Whether the picture is whole. */
+  /** Whether the image is whole. */
   private boolean readSegments() throws IOException {
     int kind = marker();
     while (kind >= 0 && kind != END) {
-      if (kind == START) { // the picture before it is not whole
-        picture.reset();
-        picture.write(0xff);
-        picture.write(START);
+      if (kind == START) { // the image before it is not whole
+        image.reset();
+        image.write(0xff);
+        image.write(START);
         kind = marker();
         continue;
       }
       int high = copy();
       int low = copy();
       byte[] content = in.readNBytes(Math.max(0, (high << 8 | low) - 2));
-      picture.write(content);
+      image.write(content);
       kind = low < 0 ? low : marker();
     }
     return kind == END;
@@ -76,7 +76,7 @@ final class JpegStream {
   private int copy() throws IOException {
     int next = in.read();
     if (next >= 0) {
-      picture.write(next);
+      image.write(next);
     }
     return next;
   }

@@ -8,7 +8,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Split;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.RunDraft;
@@ -173,7 +173,7 @@ final class NextRun {
   private double score(Dataset data) {
     try (Evaluator evaluator = new Evaluator(earlier.architecture(), earlier.loss())) {
       var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.fit(data));
-      return result.answers() instanceof NumberAnswers numbers
+      return result.metrics() instanceof NumberMetrics numbers
           ? numbers.r2().orElse(0)
           : result.accuracy();
     }

@@ -33,7 +33,7 @@ class FramePredictionTest {
 
   @TempDir private Path folder;
 
-  private static byte[] picture(String format, int seed) throws IOException {
+  private static byte[] image(String format, int seed) throws IOException {
     BufferedImage image = new BufferedImage(40, 30, BufferedImage.TYPE_INT_RGB);
     Random random = new Random(seed);
     for (int i = 0; i < 1200; i++) {
@@ -44,40 +44,37 @@ class FramePredictionTest {
     return file.toByteArray();
   }
 
-  /**
-   * Network cameras send headers in between. Two pictures are cut off, one of them in a segment.
-   */
+  /** Network cameras send headers in between. Two images are cut off, one of them in a segment. */
   @Test
-  void aStreamIsCutIntoItsPictures() throws IOException {
+  void aStreamIsCutIntoItsImages() throws IOException {
     ByteArrayOutputStream stream = new ByteArrayOutputStream();
-    List<byte[]> pictures = new ArrayList<>();
-    stream.write(Arrays.copyOf(picture("jpg", 9), 2));
+    List<byte[]> images = new ArrayList<>();
+    stream.write(Arrays.copyOf(image("jpg", 9), 2));
     for (int seed = 0; seed < 5; seed++) {
-      pictures.add(picture("jpg", seed));
+      images.add(image("jpg", seed));
       stream.write(
           "--frame\r\nContent-Type: image/jpeg\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
-      stream.write(pictures.getLast());
+      stream.write(images.getLast());
     }
-    stream.write(Arrays.copyOf(pictures.getFirst(), 700));
+    stream.write(Arrays.copyOf(images.getFirst(), 700));
     Frames frames = Frames.ofStream(new ByteArrayInputStream(stream.toByteArray()));
-    for (int i = 0; i < pictures.size(); i++) {
+    for (int i = 0; i < images.size(); i++) {
       Frame frame = frames.next().orElseThrow();
       assertThat(frame.name()).isEqualTo("frame " + (i + 1));
-      assertThat(frame.file()).isEqualTo(pictures.get(i));
+      assertThat(frame.file()).isEqualTo(images.get(i));
     }
     assertThat(frames.next()).isEmpty();
   }
 
   @Test
-  void aFolderIsPredictedPictureByPicture() throws IOException {
+  void aFolderIsPredictedImageByImage() throws IOException {
     Files.createDirectory(folder.resolve("monday"));
-    Files.write(folder.resolve("monday").resolve("a.png"), picture("png", 1));
-    Files.write(folder.resolve("b.jpg"), picture("jpg", 2));
+    Files.write(folder.resolve("monday").resolve("a.png"), image("png", 1));
+    Files.write(folder.resolve("b.jpg"), image("jpg", 2));
     Files.writeString(folder.resolve("notes.txt"), "hello");
     Path answers = folder.resolve(".answers.csv");
     assertThat(run(folder, Optional.of(answers)))
-        .contains(
-            "b.jpg ", "monday/a.png ", "2 pictures. Left out: 1 more. notes.txt is no picture.")
+        .contains("b.jpg ", "monday/a.png ", "2 images. Left out: 1 more. notes.txt is no image.")
         .containsPattern("\n  dense +[0-9.]+ +[0-9,]+ +[0-9,]+")
         .containsPattern("\n  pruned +[0-9.]+ +[0-9,]+ +[0-9,]+");
     assertThat(Files.readAllLines(answers))
@@ -85,14 +82,14 @@ class FramePredictionTest {
   }
 
   @Test
-  void aFolderWithoutPicturesIsRefused() throws IOException {
+  void aFolderWithoutImagesIsRefused() throws IOException {
     assertThatThrownBy(() -> run(folder, Optional.empty()))
         .isInstanceOf(UserError.class)
-        .hasMessage("--frames: " + folder + " has no pictures.");
+        .hasMessage("--frames: " + folder + " has no images.");
     Files.writeString(folder.resolve("notes.txt"), "hello");
     assertThatThrownBy(() -> run(folder, Optional.empty()))
         .isInstanceOf(UserError.class)
-        .hasMessage("--frames: " + folder + " has no pictures: notes.txt is no picture.");
+        .hasMessage("--frames: " + folder + " has no images: notes.txt is no image.");
     assertThatThrownBy(() -> run(folder.resolve("nowhere"), Optional.empty()))
         .isInstanceOf(UserError.class)
         .hasMessage("--frames: There is no folder " + folder.resolve("nowhere") + ".");

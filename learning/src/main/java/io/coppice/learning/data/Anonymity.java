@@ -48,7 +48,8 @@ public final class Anonymity {
     long[] persons = IntStream.range(0, data.size()).mapToLong(data::person).toArray();
     Notes notes = new Notes();
     Dataset merged =
-        data.with(data.pixels().withoutRareValues(data.positions(), persons, notes), data.labels());
+        data.with(
+            data.samples().withoutRareValues(data.positions(), persons, notes), data.labels());
     return clamped(
         merged.noting(notes.list()),
         persons,
@@ -112,7 +113,7 @@ public final class Anonymity {
         samples ->
             samples.mapToLong(data::person).distinct().limit(LEAST_PEOPLE).count() < LEAST_PEOPLE;
     List<BitSet> flags =
-        data.pixels().flags(data.positions()).stream()
+        data.samples().flags(data.positions()).stream()
             .filter(flag -> !areFew.test(flag.stream()))
             .toList();
     for (int first = 0; first < flags.size(); first++) {
@@ -152,7 +153,7 @@ public final class Anonymity {
   }
 
   /**
-   * Limits each input, and the number to predict. Pictures stay as they are: their values are
+   * Limits each input, and the number to predict. Images stay as they are: their values are
    * bounded, and a definition cannot address single pixels.
    *
    * @param persons of each sample
@@ -160,7 +161,7 @@ public final class Anonymity {
    */
   private static Dataset clamped(
       Dataset data, long[] persons, UnaryOperator<Bounds> limits, String note) {
-    int inputs = data.pixels().arePictures() ? 0 : data.imageSize();
+    int inputs = data.samples().areImages() ? 0 : data.imageSize();
     float[] values = new float[inputs + 1]; // the last one is the target
     List<Bounds.Finder> finders = Stream.generate(Bounds.Finder::new).limit(values.length).toList();
     for (int i = 0; i < data.size(); i++) {
@@ -182,7 +183,7 @@ public final class Anonymity {
       return data;
     }
     return data.with(
-            new Samples.Clamped(data.pixels(), bounds.subList(0, inputs)),
+            new Samples.Clamped(data.samples(), bounds.subList(0, inputs)),
             data.target().isPresent() ? data.labels().clamped(bounds.getLast()) : data.labels())
         .noting(List.of(format("%,d values in %,d samples %s.", changed, data.size(), note)));
   }

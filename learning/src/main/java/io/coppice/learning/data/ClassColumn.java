@@ -51,7 +51,7 @@ record ClassColumn(Optional<Column> column, String remark) {
               "%s has no column %s for the classes; it has %s; choose one with --label.",
               table.file(), wanted.get(), table.listed());
     }
-    if (!table.pictures().isEmpty() && table.columns().size() < 2) {
+    if (!table.images().isEmpty() && table.columns().size() < 2) {
       Optional<Column> other = table.columns().stream().findFirst();
       return new ClassColumn(other, table.file() + " has no column with the classes.");
     }

@@ -67,16 +67,16 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
   }
 
   private static DataSource ofDirectory(Path directory, Optional<String> label) {
-    PictureFolders pictures = PictureFolders.in(directory);
-    if (pictures.haveClasses()) {
-      return pictures.source();
+    ImageFolders images = ImageFolders.in(directory);
+    if (images.haveClasses()) {
+      return images.source();
     }
     TableOptions options = TableOptions.in(directory, label);
     Function<List<Path>, Dataset> tables =
         files -> {
-          Table table = TableReader.read(files, options, pictures.havePictures());
-          if (pictures.havePictures()) {
-            PictureTable.find(table, pictures);
+          Table table = TableReader.read(files, options, images.haveImages());
+          if (images.haveImages()) {
+            ImageTable.find(table, images);
           }
           return table.build();
         };
@@ -97,15 +97,15 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
     if (found.size() > 1) {
       throw new DataFormatException("%s has data in several formats: name one file.", directory);
     }
-    return found.isEmpty() ? other(directory, children, pictures, label) : found.getFirst();
+    return found.isEmpty() ? other(directory, children, images, label) : found.getFirst();
   }
 
   /** What a directory without an obvious format may hold. */
   private static DataSource other(
-      Path directory, List<Path> children, PictureFolders pictures, Optional<String> label) {
+      Path directory, List<Path> children, ImageFolders images, Optional<String> label) {
     List<Path> folders = children.stream().filter(Files::isDirectory).toList();
-    if (pictures.havePictures() && !(folders.size() == 1 && hasTable(folders.getFirst()))) {
-      return pictures.source();
+    if (images.haveImages() && !(folders.size() == 1 && hasTable(folders.getFirst()))) {
+      return images.source();
     }
     List<Path> files =
         ending(children, OTHER_TABLES).stream()
@@ -130,7 +130,7 @@ record DataSource(Supplier<Dataset> train, Optional<Supplier<Dataset>> test) {
     }
     throw new DataFormatException(
         "%s has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a"
-            + " directory of pictures per class, and the files of MNIST and CIFAR-10.",
+            + " directory of images per class, and the files of MNIST and CIFAR-10.",
         directory);
   }
 

@@ -37,9 +37,9 @@ import java.util.stream.IntStream;
  * @param label the column with the classes; empty if every agent finds it by itself
  * @param classes their names, in the order of the network's outputs; empty to predict a number
  * @param shares how frequent each class is; empty if unknown
- * @param columns of a table; empty for pictures and arrays
+ * @param columns of a table; empty for images and arrays
  * @param ignored columns that no agent uses; only for people
- * @param means of pictures and arrays, one per channel; empty if nothing is scaled
+ * @param means of images and arrays, one per channel; empty if nothing is scaled
  * @param deviations as many as {@code means}, not 0
  * @param leftOut an agent whose data has a larger share of unusable samples does not take part;
  *     null: the usual one
@@ -56,7 +56,7 @@ public record DataSpec(
     List<Double> means,
     List<Double> deviations,
     @JsonProperty("left-out") @JsonAlias("leftOut") Double leftOut,
-    @JsonAlias("pictureFit") Optional<PictureFormat> pictures,
+    @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
     Optional<Target> target) {
 
   /** Usual limit for the share of unusable samples. */
@@ -138,7 +138,7 @@ public record DataSpec(
     }
   }
 
-  /** For pictures and arrays whose values are not scaled. */
+  /** For images and arrays whose values are not scaled. */
   public static DataSpec ofClasses(List<String> classes) {
     return ofTable(Optional.empty(), classes, List.of());
   }
@@ -223,7 +223,7 @@ public record DataSpec(
         label, classes, shares, raw, ignored, null, null, leftOut, pictures, target);
   }
 
-  /** The same for pictures or arrays that are scaled like this. */
+  /** The same for images or arrays that are scaled like this. */
   public DataSpec scaledBy(PixelScaling scaling) {
     return new DataSpec(
         label,
@@ -259,8 +259,8 @@ public record DataSpec(
         Optional.of(number));
   }
 
-  /** The same for pictures in this format. */
-  public DataSpec with(PictureFormat format) {
+  /** The same for images in this format. */
+  public DataSpec with(ImageFormat format) {
     return new DataSpec(
         label,
         classes,
@@ -279,9 +279,9 @@ public record DataSpec(
     return target.isEmpty() && classes.equals(numbered(classes.size()).classes());
   }
 
-  /** What happens to pictures with other proportions than the network's input. */
-  public PictureFit pictureFit() {
-    return pictures.map(PictureFormat::fit).orElse(PictureFit.CROP);
+  /** What happens to images with other proportions than the network's input. */
+  public ImageFit imageFit() {
+    return pictures.map(ImageFormat::fit).orElse(ImageFit.CROP);
   }
 
   /** Number of the network's outputs. */
@@ -294,7 +294,7 @@ public record DataSpec(
     return columns.stream().mapToInt(Feature::inputs).sum();
   }
 
-  /** The scaling of each channel of a picture or an array; empty if nothing is scaled. */
+  /** The scaling of each channel of an image or an array; empty if nothing is scaled. */
   public PixelScaling scaling() {
     return new PixelScaling(means, deviations);
   }

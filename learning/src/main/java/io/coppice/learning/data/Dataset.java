@@ -33,7 +33,7 @@ import java.util.stream.Stream;
 public final class Dataset {
 
   private final Shape shape;
-  private final Samples pixels;
+  private final Samples samples;
   private final Labels labels;
   private final People people;
 
@@ -69,19 +69,19 @@ public final class Dataset {
     }
   }
 
-  Dataset(Shape shape, Samples pixels, Labels labels) {
-    this(shape, pixels, labels, People.of(pixels, labels.ids().length, shape.imageSize()));
+  Dataset(Shape shape, Samples samples, Labels labels) {
+    this(shape, samples, labels, People.of(samples, labels.ids().length, shape.imageSize()));
   }
 
-  Dataset(Shape shape, Samples pixels, Labels labels, People people) {
-    this(shape, pixels, labels, people, null, List.of());
+  Dataset(Shape shape, Samples samples, Labels labels, People people) {
+    this(shape, samples, labels, people, null, List.of());
   }
 
   private Dataset(
-      Shape shape, Samples pixels, Labels labels, People people, int[] view, List<String> notes) {
+      Shape shape, Samples samples, Labels labels, People people, int[] view, List<String> notes) {
     this.people = people;
     this.shape = shape;
-    this.pixels = pixels;
+    this.samples = samples;
     this.labels = labels;
     this.view = view;
     this.notes = List.copyOf(notes);
@@ -167,9 +167,9 @@ public final class Dataset {
     return labels.wanted(at(index));
   }
 
-  /** What people call a sample: the file of a picture, else its position from 0. */
+  /** What people call a sample: the file of an image, else its position from 0. */
   public String name(int index) {
-    return pixels.name(at(index));
+    return samples.name(at(index));
   }
 
   /**
@@ -261,7 +261,7 @@ public final class Dataset {
    * windows of several rows.
    */
   public BitSet leftOutRows() {
-    return pixels instanceof TableSamples rows && rows.length() == 1
+    return samples instanceof TableSamples rows && rows.length() == 1
         ? (BitSet) rows.table().leftOut().clone()
         : new BitSet();
   }
@@ -273,11 +273,11 @@ public final class Dataset {
 
   /** The rows of a table that no run has prepared yet; empty for other data. */
   Optional<TableSamples> rows() {
-    return pixels instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
+    return samples instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
   }
 
-  Samples pixels() {
-    return pixels;
+  Samples samples() {
+    return samples;
   }
 
   Labels labels() {
@@ -324,7 +324,7 @@ public final class Dataset {
 
   /** Whether a run may want these in another size and other colours. */
   public boolean areResizable() {
-    return pixels instanceof Pictures;
+    return samples instanceof Images;
   }
 
   /** What a person should know about these data, such as what was left out. */
@@ -335,7 +335,7 @@ public final class Dataset {
   /** The same data with further notes. */
   Dataset noting(List<String> more) {
     List<String> all = Stream.concat(notes.stream(), more.stream()).toList();
-    return new Dataset(shape, pixels, labels, people, view, all);
+    return new Dataset(shape, samples, labels, people, view, all);
   }
 
   /** The names of the columns; empty if they have none. */
@@ -350,7 +350,7 @@ public final class Dataset {
    * @throws IndexOutOfBoundsException if there is no such image, or {@code target} is too short
    */
   public void copySample(int index, float[] target, int offset) {
-    pixels.copy(at(index), target, offset);
+    samples.copy(at(index), target, offset);
   }
 
   /** The same samples, but nobody learns from a column. */
@@ -375,7 +375,7 @@ public final class Dataset {
    */
   public Dataset subset(int[] indices) {
     int[] chosen = Arrays.stream(indices).map(this::at).toArray();
-    return new Dataset(shape, pixels, labels, people, chosen, notes);
+    return new Dataset(shape, samples, labels, people, chosen, notes);
   }
 
   /**
@@ -384,7 +384,7 @@ public final class Dataset {
    * @param problem why the classes are unknown
    */
   Dataset withoutClasses(String problem) {
-    return with(pixels, channels(), Labels.unknown(labels.ids().length, problem), classes());
+    return with(samples, channels(), Labels.unknown(labels.ids().length, problem), classes());
   }
 
   /** Whether any sample has a class. */
@@ -398,7 +398,7 @@ public final class Dataset {
    * @throws DataFormatException if a label is not a number
    */
   public Dataset predicting(Target target) {
-    return with(pixels, channels(), labels.scaledBy(target), 1);
+    return with(samples, channels(), labels.scaledBy(target), 1);
   }
 
   /**
@@ -407,20 +407,20 @@ public final class Dataset {
    * @param weights by class number
    */
   public Dataset weighted(List<Double> weights) {
-    return new Dataset(shape, pixels, labels.weighted(weights), people, view, notes);
+    return new Dataset(shape, samples, labels.weighted(weights), people, view, notes);
   }
 
   /**
-   * The samples as a network takes them, as far as possible: pictures in its size and colours,
+   * The samples as a network takes them, as far as possible: images in its size and colours,
    * signals with one channel after the other.
    */
-  public Dataset shaped(io.coppice.learning.nn.Shape input, PictureFit fit) {
+  public Dataset shaped(io.coppice.learning.nn.Shape input, ImageFit fit) {
     if (!features().isEmpty() && input.height() > 1) {
       throw new DataFormatException(
-          "The run takes pictures, and these data are a table; name the folder with the pictures.");
+          "The run takes images, and these data are a table; name the folder with the images.");
     }
     Shape wanted = new Shape(input.channels(), input.height(), input.width(), shape.classes());
-    return pixels
+    return samples
         .shaped(shape, wanted, fit)
         .map(suited -> new Dataset(wanted, suited, labels, people, view, notes))
         .orElse(this);
@@ -443,7 +443,7 @@ public final class Dataset {
    * @throws DataFormatException as {@link #fit(DataSpec)}
    */
   public Dataset fit(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    return shaped(input, spec.pictureFit()).fit(spec);
+    return shaped(input, spec.imageFit()).fit(spec);
   }
 
   /**
@@ -465,7 +465,7 @@ public final class Dataset {
   /** Rare classes do not count: a refusal would tell that somebody has one. */
   private void checkClasses(DataSpec spec) {
     Dataset own =
-        with(pixels, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
+        with(samples, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
             .labelled();
     Set<String> rare = Anonymity.rareClasses(own, own::person);
     own.subset(
@@ -486,9 +486,9 @@ public final class Dataset {
   }
 
   private Dataset fitAll(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    Dataset shaped = shaped(input, spec.pictureFit());
+    Dataset shaped = shaped(input, spec.imageFit());
     IntFunction<String> names = labels::name;
-    if (pixels instanceof TableSamples rows) {
+    if (samples instanceof TableSamples rows) {
       Column label = rows.privateLabel(spec, firstRows());
       names =
           i -> ClassColumn.name(rows.table(), label, rows.lastRow(i), spec.target().isPresent());
@@ -496,10 +496,12 @@ public final class Dataset {
       labels.check();
     }
     Dataset all =
-        shaped.with(shaped.pixels, Labels.usableIn(spec, labels.ids().length, names)).prepare(spec);
+        shaped
+            .with(shaped.samples, Labels.usableIn(spec, labels.ids().length, names))
+            .prepare(spec);
     List<String> told =
         all.labelled().counting(all, ", because they have no label that the run knows.").notes;
-    return new Dataset(all.shape, all.pixels, all.labels, people, view, told);
+    return new Dataset(all.shape, all.samples, all.labels, people, view, told);
   }
 
   /**
@@ -509,8 +511,8 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing
    */
   public Dataset fitToPredict(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    Dataset all = shaped(input, spec.pictureFit()).labelledBy(spec.label(), spec.target());
-    return all.with(all.pixels, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
+    Dataset all = shaped(input, spec.imageFit()).labelledBy(spec.label(), spec.target());
+    return all.with(all.samples, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
   }
 
   /**
@@ -535,7 +537,7 @@ public final class Dataset {
 
   /** The same samples with the label of a run, or of the training data. */
   Dataset labelledBy(Optional<String> label, Optional<Target> target) {
-    if (!(pixels instanceof TableSamples rows)) {
+    if (!(samples instanceof TableSamples rows)) {
       return this;
     }
     ClassColumn column = label.isEmpty() ? rows.classes() : ClassColumn.of(rows.table(), label);
@@ -543,12 +545,12 @@ public final class Dataset {
   }
 
   private Dataset relabelled(Dataset other) {
-    return new Dataset(other.shape, other.pixels, other.labels, other.people, view, notes);
+    return new Dataset(other.shape, other.samples, other.labels, other.people, view, notes);
   }
 
   /** A competition's test data lack the column with the classes, which tells the column. */
   Dataset withLabelMissingIn(Dataset test) {
-    return pixels instanceof TableSamples rows && test.pixels instanceof TableSamples others
+    return samples instanceof TableSamples rows && test.samples instanceof TableSamples others
         ? ClassColumn.missingIn(others.table(), rows.table())
             .map(column -> relabelled(rows.labelled(column, Optional.empty())))
             .orElse(this)
@@ -558,7 +560,7 @@ public final class Dataset {
   private Dataset prepare(DataSpec spec) {
     checkColumns(spec);
     Samples prepared =
-        pixels instanceof TableSamples rows ? TableInputs.of(rows, spec.columns()) : pixels;
+        samples instanceof TableSamples rows ? TableInputs.of(rows, spec.columns()) : samples;
     int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
     if (!spec.scaling().isNone()) {
       if (spec.means().size() != channels) {
@@ -619,8 +621,8 @@ public final class Dataset {
     Notes told = new Notes();
     List<String> classes = target().isPresent() ? List.of() : labels.names();
     Labels.noteCombined(classes, told);
-    if (pixels instanceof Pictures pictures) {
-      pictures.review(classes, told);
+    if (samples instanceof Images images) {
+      images.review(classes, told);
     }
     Set<String> rare = target().isPresent() ? Set.of() : labelled().rareClasses();
     told.addIf(
@@ -628,11 +630,11 @@ public final class Dataset {
         "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
         DataSpec.listed(List.copyOf(rare)));
     DataSpec spec =
-        pixels instanceof TableSamples rows
+        samples instanceof TableSamples rows
             ? new TableReview(rows, labelled(), people, told)
                 .propose()
                 .with(classes, labelled().shares(classes))
-            : DataSpec.ofClasses(classes).scaledBy(pixels.usualScaling(this));
+            : DataSpec.ofClasses(classes).scaledBy(samples.usualScaling(this));
     return new Proposal(
         target().isPresent() ? spec.predicting(labelled().proposedTarget()) : spec, told.list());
   }
@@ -673,7 +675,7 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing
    */
   public long content(int sample, List<String> columns) {
-    if (pixels instanceof TableSamples rows) {
+    if (samples instanceof TableSamples rows) {
       return rows.content(at(sample), columns.stream().map(rows.table()::column).toList());
     }
     return people.content(at(sample)) + className(sample).hashCode();

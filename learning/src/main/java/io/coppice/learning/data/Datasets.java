@@ -54,7 +54,7 @@ public final class Datasets {
    *   <li>tables ({@link TableReader}, {@link ParquetReader}): a file, or a directory of files;
    *       those with "test" in their names are the test data
    *   <li>arrays ({@link NumpyReader}): an {@code .npz} file, or a directory of {@code .npy} files
-   *   <li>pictures ({@link Pictures}): a directory with a directory per class, or with two such
+   *   <li>images ({@link Images}): a directory with a directory per class, or with two such
    *       directories, {@code train} and {@code test}
    *   <li>MNIST and CIFAR-10 ({@link PublishedData})
    * </ul>

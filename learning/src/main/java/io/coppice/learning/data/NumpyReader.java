@@ -180,9 +180,9 @@ final class NumpyReader {
       for (int i = 0; i < pixels.length; i++) {
         pixels[i] = samples.byteAt(i / size * size + layout.source(i % size));
       }
-      boolean arePictures = shape.height() > 1 && (shape.channels() == 1 || shape.channels() == 3);
-      return arePictures
-          ? Pictures.ofArray(shape, pixels, labels)
+      boolean areImages = shape.height() > 1 && (shape.channels() == 1 || shape.channels() == 3);
+      return areImages
+          ? Images.ofArray(shape, pixels, labels)
           : new Dataset(shape, new Samples.OfBytes(pixels, size), labels);
     }
     float[][] values = new float[count][size];

@@ -54,7 +54,7 @@ public final class Outline {
   /** The values that no list of classes may lack, by column. */
   private final Map<Column, List<String>> words = new HashMap<>();
 
-  /** The same for the label of pictures and arrays. */
+  /** The same for the label of images and arrays. */
   private final List<String> classes;
 
   /**

@@ -31,14 +31,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Reads Parquet, also as the Hugging Face hub serves it: with a column of pictures, and with the
+ * Reads Parquet, also as the Hugging Face hub serves it: with a column of images, and with the
  * names of the classes beside the schema.
  */
 final class ParquetReader {
 
   private static final String HUB = "huggingface";
 
-  /** The hub's pictures are groups with their file in this field. */
+  /** The hub's images are groups with their file in this field. */
   private static final String BYTES = "bytes";
 
   /**
@@ -153,22 +153,22 @@ final class ParquetReader {
           file.toString(), (double) Float.BYTES * Math.max(1, nodes.size()) * claimed);
       Map<String, Object> samples =
           samples(reader, nodes.stream().filter(ParquetReader::mayHoldSeveral).toList());
-      Optional<String> picture =
+      Optional<String> image =
           nodes.stream()
               .map(SchemaNode::name)
-              .filter(name -> isPicture(samples.get(name)))
+              .filter(name -> isImage(samples.get(name)))
               .findFirst();
       List<Source> sources = new ArrayList<>();
       for (int i = 0; i < nodes.size(); i++) {
         String name = nodes.get(i).name();
         boolean isIgnored =
             options.ignore().contains(name) && !(nodes.get(i) instanceof PrimitiveNode);
-        if (!picture.equals(Optional.of(name))) {
+        if (!image.equals(Optional.of(name))) {
           Object sample = isIgnored ? null : samples.get(name);
           sources.add(source(nodes.get(i), isIgnored ? -1 : i, sample, reader, table));
         }
       }
-      if (read(file, rows, claimed, picture, sources, table) != claimed || rows.hasNext()) {
+      if (read(file, rows, claimed, image, sources, table) != claimed || rows.hasNext()) {
         throw new DataFormatException(
             "%s is damaged: it says that it has %,d rows, but has more or fewer.", file, claimed);
       }
@@ -216,12 +216,12 @@ final class ParquetReader {
     return samples;
   }
 
-  private static boolean isPicture(Object value) {
+  private static boolean isImage(Object value) {
     return value instanceof PqStruct group
             && IntStream.range(0, group.getFieldCount())
                 .anyMatch(field -> group.getFieldName(field).equals(BYTES))
         || value instanceof byte[] bytes
-            && new PictureFile("", () -> new ByteArrayInputStream(bytes)).isPicture();
+            && new ImageFile("", () -> new ByteArrayInputStream(bytes)).isImage();
   }
 
   /** The hub knows which columns have classes, and how they are called. */
@@ -274,7 +274,7 @@ final class ParquetReader {
       Path file,
       RowReader rows,
       long most,
-      Optional<String> picture,
+      Optional<String> image,
       List<Source> sources,
       Table table) {
     List<String> names = sources.stream().flatMap(source -> source.names.stream()).toList();
@@ -291,10 +291,10 @@ final class ParquetReader {
       for (int c = 0; c < cells.size(); c++) {
         table.add(c, cells.get(c));
       }
-      if (picture.isPresent()) {
-        byte[] bytes = bytes(rows.getValue(picture.get()));
+      if (image.isPresent()) {
+        byte[] bytes = bytes(rows.getValue(image.get()));
 
-        table.pictures().add(new PictureFile(place, () -> new ByteArrayInputStream(bytes)));
+        table.images().add(new ImageFile(place, () -> new ByteArrayInputStream(bytes)));
       }
       table.endRow(row);
     }

@@ -76,8 +76,8 @@ final class People {
   }
 
   /** For samples of {@code size} values without a table. */
-  static People of(Samples pixels, int samples, int size) {
-    IntToLongFunction content = sample -> hash(pixels, sample, size);
+  static People of(Samples source, int samples, int size) {
+    IntToLongFunction content = sample -> hash(source, sample, size);
     return new People(new int[samples], content, Optional.empty(), List.of());
   }
 
@@ -91,9 +91,9 @@ final class People {
     return column;
   }
 
-  private static long hash(Samples pixels, int sample, int size) {
+  private static long hash(Samples source, int sample, int size) {
     float[] values = new float[size];
-    pixels.copy(sample, values, 0);
+    source.copy(sample, values, 0);
     long hash = 0;
     for (float value : values) {
       hash = Long.rotateLeft(hash + Float.floatToIntBits(value), 29) * 0x9E3779B97F4A7C15L + 1;

@@ -9,11 +9,11 @@ import java.util.Optional;
 interface Samples {
 
   /** Writes an image's values to {@code target} from {@code offset} on. */
-  void copy(int image, float[] target, int offset);
+  void copy(int sample, float[] target, int offset);
 
-  /** What people call a sample: the file of a picture, else its position. */
-  default String name(int image) {
-    return String.valueOf(image);
+  /** What people call a sample: the file of an image, else its position. */
+  default String name(int sample) {
+    return String.valueOf(sample);
   }
 
   /**
@@ -21,7 +21,7 @@ interface Samples {
    *
    * @return empty if that is not possible
    */
-  default Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
+  default Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
     return Optional.empty();
   }
 
@@ -39,7 +39,7 @@ interface Samples {
   }
 
   /** Whether the values come from bytes of brightness. */
-  default boolean arePictures() {
+  default boolean areImages() {
     return false;
   }
 
@@ -57,7 +57,7 @@ interface Samples {
   /**
    * One byte per value, as in a file; 255 becomes 1.
    *
-   * @param usual what runs on published data usually do; empty for other pictures
+   * @param usual what runs on published data usually do; empty for other images
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record OfBytes(byte[] bytes, int imageSize, Optional<PixelScaling> usual) implements Samples {
@@ -80,13 +80,13 @@ interface Samples {
     }
 
     @Override
-    public boolean arePictures() {
+    public boolean areImages() {
       return true;
     }
 
     @Override
-    public void copy(int image, float[] target, int offset) {
-      int from = image * imageSize;
+    public void copy(int sample, float[] target, int offset) {
+      int from = sample * imageSize;
       for (int i = 0; i < imageSize; i++) {
         target[offset + i] = FRACTIONS[bytes[from + i] & 0xff];
       }
@@ -99,7 +99,7 @@ interface Samples {
 
     /** An array does not say which of its dimensions are channels. */
     @Override
-    public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
+    public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
       List<Integer> lengths = found.lengths();
       boolean isSameSize = found.imageSize() == wanted.imageSize();
       if (lengths.equals(wanted.lengths())
@@ -112,18 +112,18 @@ interface Samples {
     }
 
     @Override
-    public void copy(int image, float[] target, int offset) {
-      System.arraycopy(images[image], 0, target, offset, images[image].length);
+    public void copy(int sample, float[] target, int offset) {
+      System.arraycopy(images[sample], 0, target, offset, images[sample].length);
     }
   }
 
   /** Samples whose rows become columns, such as signals that were stored step by step. */
-  record Transposed(Samples pixels, int rows, int columns) implements Samples {
+  record Transposed(Samples source, int rows, int columns) implements Samples {
 
     @Override
-    public void copy(int image, float[] target, int offset) {
+    public void copy(int sample, float[] target, int offset) {
       float[] values = new float[rows * columns];
-      pixels.copy(image, values, 0);
+      source.copy(sample, values, 0);
       for (int i = 0; i < values.length; i++) {
         target[offset + i % columns * rows + i / columns] = values[i];
       }
@@ -131,20 +131,20 @@ interface Samples {
   }
 
   /** Values that are rounded at some positions in a sample. */
-  record Rounded(Samples pixels, Map<Integer, Levels> levels) implements Samples {
+  record Rounded(Samples source, Map<Integer, Levels> levels) implements Samples {
     @Override
-    public void copy(int image, float[] target, int offset) {
-      pixels.copy(image, target, offset);
+    public void copy(int sample, float[] target, int offset) {
+      source.copy(sample, target, offset);
       levels.forEach((i, own) -> target[offset + i] = own.round(target[offset + i]));
     }
   }
 
   /** Values with limits for each position in a sample. */
-  record Clamped(Samples pixels, List<Bounds> bounds) implements Samples {
+  record Clamped(Samples source, List<Bounds> bounds) implements Samples {
 
     @Override
-    public void copy(int image, float[] target, int offset) {
-      pixels.copy(image, target, offset);
+    public void copy(int sample, float[] target, int offset) {
+      source.copy(sample, target, offset);
       for (int i = 0; i < bounds.size(); i++) {
         target[offset + i] = bounds.get(i).clamp(target[offset + i]);
       }
@@ -152,31 +152,31 @@ interface Samples {
   }
 
   /** Values with a scaling for each channel, which has {@code plane} values. */
-  record Scaled(Samples pixels, PixelScaling scaling, int plane) implements Samples {
+  record Scaled(Samples source, PixelScaling scaling, int plane) implements Samples {
 
     @Override
-    public String name(int image) {
-      return pixels.name(image);
+    public String name(int sample) {
+      return source.name(sample);
     }
 
     @Override
-    public boolean arePictures() {
-      return pixels.arePictures();
+    public boolean areImages() {
+      return source.areImages();
     }
 
     @Override
     public List<BitSet> flags(int[] samples) {
-      return pixels.flags(samples);
+      return source.flags(samples);
     }
 
     @Override
     public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
-      return new Scaled(pixels.withoutRareValues(samples, persons, notes), scaling, plane);
+      return new Scaled(source.withoutRareValues(samples, persons, notes), scaling, plane);
     }
 
     @Override
-    public void copy(int image, float[] target, int offset) {
-      pixels.copy(image, target, offset);
+    public void copy(int sample, float[] target, int offset) {
+      source.copy(sample, target, offset);
       scaling.apply(target, offset, plane);
     }
   }

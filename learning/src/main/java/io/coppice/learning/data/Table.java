@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 
 /**
  * Rows from files with the same columns. All cells are kept: the run says which ones it needs. Each
- * row may have a picture.
+ * row may have an image.
  */
 /*
  *  A table on its way to a network: Datasets finds the files, TableReader fills a Table, TableSamples
@@ -38,7 +38,7 @@ final class Table {
 
   private final TableOptions options;
   private final MissingValues gaps;
-  private final boolean mayNamePictures;
+  private final boolean mayNameImages;
   private final Map<String, Column> columns = new LinkedHashMap<>();
   private final List<Part> parts = new ArrayList<>();
   private final Notes notes = new Notes();
@@ -60,16 +60,16 @@ final class Table {
   /** Rows of the files up to now. */
   private int position;
 
-  /** Of each row; null for one that was not found. Empty for a table without pictures. */
-  private final List<PictureFile> pictures = new ArrayList<>();
+  /** Of each row; null for one that was not found. Empty for a table without images. */
+  private final List<ImageFile> images = new ArrayList<>();
 
   /** Columns that the files mark as classes. */
   private final Set<String> marked = new HashSet<>();
 
   private final List<String> classLines = new ArrayList<>();
 
-  Table(TableOptions options, boolean mayNamePictures) {
-    this.mayNamePictures = mayNamePictures;
+  Table(TableOptions options, boolean mayNameImages) {
+    this.mayNameImages = mayNameImages;
     this.gaps = MissingValues.with(options.gaps());
     this.options = options;
   }
@@ -88,8 +88,8 @@ final class Table {
     return classLines;
   }
 
-  List<PictureFile> pictures() {
-    return pictures;
+  List<ImageFile> images() {
+    return images;
   }
 
   /** The column that the files mark as the only one with classes. */
@@ -106,7 +106,7 @@ final class Table {
     return parts.getFirst().file();
   }
 
-  /** All columns with a name that the options do not ignore, and that names no pictures. */
+  /** All columns with a name that the options do not ignore, and that names no images. */
   List<Column> columns() {
     return List.copyOf(columns.values());
   }
@@ -223,7 +223,7 @@ final class Table {
 
   private Column newColumn(String name) {
     boolean isChosen = options.together().equals(Optional.of(name));
-    Column column = new Column(name, mayNamePictures || isChosen || Role.mayName(name));
+    Column column = new Column(name, mayNameImages || isChosen || Role.mayName(name));
     if (isChosen || options.keep().contains(name)) {
       column.setRole(isChosen ? Role.TOGETHER : Role.VALUES);
     }
@@ -324,8 +324,8 @@ final class Table {
     checkNamed("ignore", options.ignore());
     checkNamed("together", options.together().stream().toList());
     checkNamed("keep", options.keep());
-    if (!pictures.isEmpty()) {
-      return PictureTable.read(this);
+    if (!images.isEmpty()) {
+      return ImageTable.read(this);
     }
     for (Column column : columns()) {
       if (column.limits() > 0 && column.isNumber()) {

@@ -22,8 +22,8 @@ final class TableReader {
    *
    * @throws DataFormatException naming file, row and column of the mistake
    */
-  static Table read(List<Path> files, TableOptions options, boolean mayNamePictures) {
-    Table table = new Table(options, mayNamePictures);
+  static Table read(List<Path> files, TableOptions options, boolean mayNameImages) {
+    Table table = new Table(options, mayNameImages);
     for (Path file : files) {
       if (file.toString().matches("(?i).*\\.parquet")) {
         ParquetReader.read(file, options, table);

@@ -1,7 +1,7 @@
 package io.coppice.learning.export;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.PictureInput;
+import io.coppice.learning.data.ImageInput;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.nn.Architecture;
@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.OptionalDouble;
 
 /**
- * A trained model that says what a picture shows. This is all that other programs need; there is no
+ * A trained model that says what an image shows. This is all that other programs need; there is no
  * Kafka in it. Threads take turns.
  *
  * <pre>{@code
@@ -30,24 +30,24 @@ public final class SavedModel implements AutoCloseable {
   public record Answer(String name, OptionalDouble probability) {}
 
   private final TrainedModel model;
-  private final PictureInput input;
+  private final ImageInput input;
   private final Predictor predictor;
 
   /**
    * @param policy which layers are computed with their active weights only
-   * @throws DataFormatException if the model does not take pictures
+   * @throws DataFormatException if the model does not take images
    */
   public SavedModel(TrainedModel model, KernelPolicy policy) {
     this.model = model;
     if (!model.data().columns().isEmpty()) {
-      throw new DataFormatException("The model takes rows of a table, not pictures.");
+      throw new DataFormatException("The model takes rows of a table, not images.");
     }
     Architecture network = model.architecture();
     PixelScaling scaling =
         model.data().means().isEmpty()
             ? PixelScaling.none(network.channels())
             : model.data().scaling();
-    this.input = new PictureInput(network.stack().input(), model.data().pictureFit(), scaling);
+    this.input = new ImageInput(network.stack().input(), model.data().imageFit(), scaling);
     this.predictor =
         new Predictor(network, model.loss(), model.parameters(), model.mask(), 1, policy);
   }
@@ -55,24 +55,24 @@ public final class SavedModel implements AutoCloseable {
   /**
    * Opens a file from {@code coppice model export}.
    *
-   * @throws DataFormatException if there is no such file, or its model does not take pictures
+   * @throws DataFormatException if there is no such file, or its model does not take images
    */
   public static SavedModel open(Path file) {
     return new SavedModel(CompactModel.of(OnnxFile.read(file)), KernelPolicy.USUAL);
   }
 
   /**
-   * Says what a picture shows. Its size and colours are adapted to the model.
+   * Says what an image shows. Its size and colours are adapted to the model.
    *
-   * @param picture a JPEG, PNG, WebP, GIF, BMP or TIFF file
-   * @throws DataFormatException if it is not a picture, or damaged
+   * @param image a JPEG, PNG, WebP, GIF, BMP or TIFF file
+   * @throws DataFormatException if it is not an image, or damaged
    */
-  public Answer predict(byte[] picture) {
-    return predict(input.read("This file", picture));
+  public Answer predict(byte[] image) {
+    return predict(input.read("This file", image));
   }
 
-  /** How pictures become the values that {@link #predict(float[])} takes. */
-  public PictureInput input() {
+  /** How images become the values that {@link #predict(float[])} takes. */
+  public ImageInput input() {
     return input;
   }
 

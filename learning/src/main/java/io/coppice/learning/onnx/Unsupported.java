@@ -45,7 +45,7 @@ final class Unsupported {
   private static final Source POOLING =
       new Source(
           "nn.AdaptiveAvgPool2d with an output size that does not divide its input",
-          "nn.AdaptiveAvgPool2d(1), or larger pictures such as 224 x 224,");
+          "nn.AdaptiveAvgPool2d(1), or larger images such as 224 x 224,");
 
   private Unsupported() {}
 

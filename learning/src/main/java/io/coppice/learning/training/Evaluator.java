@@ -67,14 +67,14 @@ public final class Evaluator implements AutoCloseable {
     fitting.load(model, mask, false);
     LabelledBatch batch = fitting.batch();
     int[] all = IntStream.range(0, data.size()).toArray();
-    AnswerSheet sheet = AnswerSheet.of(data, architecture.classes());
+    MetricsCollector sheet = MetricsCollector.of(data, architecture.classes());
     double lossSum = 0;
     for (int from = 0; from < all.length; from += batchSize) {
       batch.infer(data, all, from, Math.min(batchSize, all.length - from));
       batch.addTo(sheet);
       lossSum += batch.lossSum();
     }
-    return new Evaluation(sheet.answers(), lossSum / all.length, all.length);
+    return new Evaluation(sheet.metrics(), lossSum / all.length, all.length);
   }
 
   @Override

@@ -130,7 +130,7 @@ final class LabelledBatch {
   }
 
   /** Writes down the answers to the samples that were read. */
-  void addTo(AnswerSheet sheet) {
+  void addTo(MetricsCollector sheet) {
     for (int i = 0; i < samples; i++) {
       sheet.add(logits, i * architecture.classes(), targets[i]);
     }

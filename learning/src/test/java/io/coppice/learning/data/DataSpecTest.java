@@ -25,7 +25,7 @@ class DataSpecTest {
             List.of(),
             List.of(),
             0.2,
-            Optional.of(new PictureFormat(List.of(64, 32), PictureFormat.Colours.GREY, null)),
+            Optional.of(new ImageFormat(List.of(64, 32), ImageFormat.Colours.GREY, null)),
             Optional.empty());
     assertThat(DataSpec.read(table.toJson())).isEqualTo(table);
     DataSpec price = DataSpec.ofClasses(List.of()).predicting(new Target(5, 2, "EUR"));
@@ -35,8 +35,8 @@ class DataSpecTest {
   @Test
   void readsTheNamesOfEarlierVersions() throws IOException {
     String json = "{\"classes\": [\"a\", \"b\"], \"leftOut\": 0.1, \"pictureFit\": \"PAD\"}";
-    DataSpec pictures = DataSpec.read(new ObjectMapper().readTree(json));
-    assertThat(pictures.leftOut()).isEqualTo(0.1);
-    assertThat(pictures.pictureFit()).isEqualTo(PictureFit.PAD);
+    DataSpec images = DataSpec.read(new ObjectMapper().readTree(json));
+    assertThat(images.leftOut()).isEqualTo(0.1);
+    assertThat(images.imageFit()).isEqualTo(ImageFit.PAD);
   }
 }

@@ -64,12 +64,12 @@ class DataToPredictTest {
   }
 
   @Test
-  void picturesNeedNoFolders() throws IOException {
-    BufferedImage picture = new BufferedImage(8, 6, BufferedImage.TYPE_BYTE_GRAY);
-    ImageIO.write(picture, "png", directory.resolve("a.png").toFile());
-    ImageIO.write(picture, "png", directory.resolve("b.png").toFile());
+  void imagesNeedNoFolders() throws IOException {
+    BufferedImage image = new BufferedImage(8, 6, BufferedImage.TYPE_BYTE_GRAY);
+    ImageIO.write(image, "png", directory.resolve("a.png").toFile());
+    ImageIO.write(image, "png", directory.resolve("b.png").toFile());
     assertThatThrownBy(() -> Datasets.open(directory, Split.TRAIN))
-        .hasMessageContaining("has all its 2 pictures in one folder;");
+        .hasMessageContaining("has all its 2 images in one folder;");
     Dataset data =
         Datasets.open(directory, Split.TEST).fitToPredict(DataSpec.numbered(2), new Shape(3, 4, 4));
     assertThat(data.imageSize()).isEqualTo(48);

@@ -134,7 +134,7 @@ class DatasetsTest {
         .hasMessage(
             directory
                 + " has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a directory of"
-                + " pictures per class, and the files of MNIST and CIFAR-10.");
+                + " images per class, and the files of MNIST and CIFAR-10.");
     Path missing = directory.resolve("missing");
     assertThatThrownBy(() -> Datasets.open(missing, Split.TEST))
         .hasMessage("There is no file or directory " + missing + ".");

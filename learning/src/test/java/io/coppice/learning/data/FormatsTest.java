@@ -93,7 +93,7 @@ class FormatsTest {
     assertThat(sample(colours, 1)[2 * 10]).isEqualTo(32 / 255f); // blue of the first one
     assertThat(colours.spec())
         .isEqualTo(DataSpec.numbered(3).scaledBy(PixelScaling.none(colours.channels())));
-    Dataset small = colours.shaped(new io.coppice.learning.nn.Shape(1, 2, 2), PictureFit.CROP);
+    Dataset small = colours.shaped(new io.coppice.learning.nn.Shape(1, 2, 2), ImageFit.CROP);
     assertThat(small.shape()).isEqualTo(new Dataset.Shape(1, 2, 2, 3));
     Dataset grey = Datasets.open(FILES.resolve("numpy/fortran-grey.npz"), Split.TRAIN);
     assertThat(grey.shape()).isEqualTo(new Dataset.Shape(1, 2, 5, 3));
@@ -101,7 +101,7 @@ class FormatsTest {
   }
 
   @Test
-  void readsPicturesOfTheHubWithNamedClasses() {
+  void readsImagesOfTheHubWithNamedClasses() {
     Path hub = FILES.resolve("parquet/hub");
     Dataset data = Datasets.open(hub, Split.TRAIN);
     assertThat(data.shape()).isEqualTo(new Dataset.Shape(3, 2, 3, 2));
@@ -118,7 +118,7 @@ class FormatsTest {
   };
 
   @Test
-  void allKindsOfPicturesGiveTheSamePixels() {
+  void allKindsOfImagesGiveTheSamePixels() {
     Dataset data = Datasets.open(FILES.resolve("pictures"), Split.TRAIN);
     assertThat(data.spec().classes()).containsExactly("grey", "red");
     assertThat(data.size()).isEqualTo(8);

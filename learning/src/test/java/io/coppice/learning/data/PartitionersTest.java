@@ -120,9 +120,9 @@ class PartitionersTest {
         .hasMessage("There is no column Site: these data are no table.");
   }
 
-  /** As FEMNIST has the writer of each picture. */
+  /** As FEMNIST has the writer of each image. */
   @Test
-  void picturesAreDividedByTheirTable() {
+  void imagesAreDividedByTheirTable() {
     Path hub = Path.of("src", "test", "resources", "data", "parquet", "hub");
     Dataset data = Datasets.open(hub, Split.TRAIN);
     Partitioner byLabel = Partitioners.parse("by:label");

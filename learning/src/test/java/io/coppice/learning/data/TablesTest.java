@@ -218,7 +218,7 @@ class TablesTest {
   }
 
   @Test
-  void columnsBesidePicturesKnowAnyNumberOfNames() {
+  void columnsBesideImagesKnowAnyNumberOfNames() {
     Column beside = new Column("file", true);
     Column alone = new Column("file", false);
     for (int i = 0; i < 70_000; i++) {

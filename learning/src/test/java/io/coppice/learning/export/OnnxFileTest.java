@@ -226,7 +226,7 @@ class OnnxFileTest {
     }
   }
 
-  /** Without the scaling, a run that continues such a model would see other pictures. */
+  /** Without the scaling, a run that continues such a model would see other images. */
   @Test
   void earlierFilesOnlyNameTheScaling() throws Exception {
     Path file = write(TestModels.of(new Architecture("mlp", 3, 32, 32, 10), 3));

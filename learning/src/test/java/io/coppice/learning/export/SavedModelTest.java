@@ -62,8 +62,8 @@ class SavedModelTest {
     OnnxFile.write(model(animals), "test", file);
   }
 
-  /** A picture with other proportions than the network takes. */
-  private static byte[] picture(int seed) throws IOException {
+  /** An image with other proportions than the network takes. */
+  private static byte[] image(int seed) throws IOException {
     BufferedImage image = new BufferedImage(60, 40, BufferedImage.TYPE_INT_RGB);
     for (int i = 0; i < 60 * 40; i++) {
       image.setRGB(i % 60, i / 60, (i % 60 / 9 * 40 + i / 60 * seed) * 0x10305);
@@ -77,8 +77,7 @@ class SavedModelTest {
   void answersLikeTheModelOnADataSet() throws IOException {
     for (String name : List.of("cat", "dog", "hen")) {
       Files.createDirectories(directory.resolve("data").resolve(name));
-      Files.write(
-          directory.resolve("data").resolve(name).resolve("1.png"), picture(name.hashCode()));
+      Files.write(directory.resolve("data").resolve(name).resolve("1.png"), image(name.hashCode()));
     }
     TrainedModel read = OnnxFile.read(file);
     Dataset data =
@@ -91,7 +90,7 @@ class SavedModelTest {
       predictor.read(data, 0, 3);
       predictor.compute();
       for (int i = 0; i < data.size(); i++) {
-        Answer answer = saved.predict(picture(data.className(i).hashCode()));
+        Answer answer = saved.predict(image(data.className(i).hashCode()));
         int predicted = predictor.predicted(i);
         assertThat(answer.name()).isEqualTo(read.data().classes().get(predicted));
         assertThat(answer.probability().orElseThrow())
@@ -101,23 +100,23 @@ class SavedModelTest {
   }
 
   @Test
-  void refusesWhatIsNotAPicture() {
+  void refusesWhatIsNotAnImage() {
     try (SavedModel saved = SavedModel.open(file)) {
       assertThatThrownBy(() -> saved.predict("hello".getBytes(StandardCharsets.UTF_8)))
           .isInstanceOf(DataFormatException.class)
-          .hasMessage("This file is no picture.");
+          .hasMessage("This file is no image.");
     }
     List<Double> loud = List.of(33.0, 33.0, 33.0);
     DataSpec signals = DataSpec.numbered(3).scaledBy(new PixelScaling(loud, loud));
     assertThatThrownBy(() -> new SavedModel(model(signals), KernelPolicy.USUAL))
         .isInstanceOf(DataFormatException.class)
-        .hasMessageContaining("with the means [33.0, 33.0, 33.0], not on pictures");
+        .hasMessageContaining("with the means [33.0, 33.0, 33.0], not on images");
   }
 
   /** The class path has no Kafka. */
   @Test
-  void theExampleServesPictures() throws Exception {
-    Path example = Path.of("..", "examples", "service", "PictureService.java");
+  void theExampleServesImages() throws Exception {
+    Path example = Path.of("..", "examples", "service", "ImageService.java");
     Process service =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -139,7 +138,7 @@ class SavedModelTest {
               .findFirst()
               .orElseThrow(() -> new AssertionError("See " + directory.resolve("errors")));
       URI address = URI.create(line.substring(line.indexOf("http")));
-      assertThat(post(client, address, picture(1)).body())
+      assertThat(post(client, address, image(1)).body())
           .matches("(cat|dog|hen) [01][.][0-9E-]+\\n");
       assertThat(post(client, address, new byte[3]).statusCode()).isEqualTo(400);
     } finally {
@@ -147,12 +146,10 @@ class SavedModelTest {
     }
   }
 
-  private static HttpResponse<String> post(HttpClient client, URI address, byte[] picture)
+  private static HttpResponse<String> post(HttpClient client, URI address, byte[] image)
       throws Exception {
     return client.send(
-        HttpRequest.newBuilder(address)
-            .POST(HttpRequest.BodyPublishers.ofByteArray(picture))
-            .build(),
+        HttpRequest.newBuilder(address).POST(HttpRequest.BodyPublishers.ofByteArray(image)).build(),
         HttpResponse.BodyHandlers.ofString());
   }
 }

@@ -62,7 +62,7 @@ class FittingNetworkTest {
       mask.zeroPruned(model);
       Evaluation ofWhole = evaluator.evaluate(model, Mask.full(layout), data);
       assertThat(ofSmall.meanLoss()).isCloseTo(ofWhole.meanLoss(), within(1e-5));
-      assertThat(ofSmall.answers()).isEqualTo(ofWhole.answers());
+      assertThat(ofSmall.metrics()).isEqualTo(ofWhole.metrics());
     }
   }
 

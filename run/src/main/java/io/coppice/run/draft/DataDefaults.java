@@ -126,7 +126,7 @@ public final class DataDefaults {
         "--data",
         () ->
             input(draft)
-                .map(input -> data.shaped(input, draft.data("pictures").pictureFit()))
+                .map(input -> data.shaped(input, draft.data("pictures").imageFit()))
                 .orElse(data));
   }
 
@@ -171,8 +171,8 @@ public final class DataDefaults {
   }
 
   /**
-   * Whether {@link #training} has defaults for these data: tables, and few pictures. The others
-   * suit large sets of pictures.
+   * Whether {@link #training} has defaults for these data: tables, and few images. The others suit
+   * large sets of images.
    *
    * @param samples of all agents
    */
@@ -195,7 +195,7 @@ public final class DataDefaults {
   }
 
   /**
-   * How to train on a table, or on few pictures.
+   * How to train on a table, or on few images.
    *
    * @param data gives the network
    * @param rows of all agents
@@ -220,7 +220,7 @@ public final class DataDefaults {
     if (rows >= SMALL) {
       return new Choice("rounds", "50", "a table");
     }
-    return new Choice("rounds", "30", data.height() == 1 ? "a small table" : "few pictures");
+    return new Choice("rounds", "30", data.height() == 1 ? "a small table" : "few images");
   }
 
   private static Choice network(Dataset data) {
@@ -228,11 +228,11 @@ public final class DataDefaults {
       return new Choice("model.network", "mlp", "it is a table");
     }
     return fitsLenet(data)
-        ? new Choice("model.network", "lenet5", "these are pictures")
-        : new Choice("model.network", "mlp", "the pictures are too small for others");
+        ? new Choice("model.network", "lenet5", "these are images")
+        : new Choice("model.network", "mlp", "the images are too small for others");
   }
 
-  /** Whether pictures are large enough for the usual network. */
+  /** Whether images are large enough for the usual network. */
   public static boolean fitsLenet(Dataset data) {
     try {
       new Architecture("lenet5", data.channels(), data.height(), data.width(), 2);

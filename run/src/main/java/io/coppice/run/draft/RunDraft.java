@@ -206,9 +206,7 @@ public final class RunDraft {
     return draft;
   }
 
-  /**
-   * What the user gives for one part of the group data, such as pictures; nothing if it is wrong.
-   */
+  /** What the user gives for one part of the group data, such as images; nothing if it is wrong. */
   DataSpec data(String part) {
     try {
       return DataSpec.read(with(part, JsonNodeFactory.instance.objectNode()));

@@ -1,9 +1,9 @@
 package io.coppice.run.log;
 
-import io.coppice.learning.training.Answers;
-import io.coppice.learning.training.ClassAnswers;
+import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.Metrics;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.RoundEvaluated;
@@ -39,19 +39,19 @@ public final class EvaluationRecords {
         .setLoss(evaluation.meanLoss())
         .setDensity(density)
         .setSeconds((System.nanoTime() - startNanos) / 1e9)
-        .setAnswers(run.isPrivate() && isOwnData ? null : toLog(evaluation.answers()))
+        .setAnswers(run.isPrivate() && isOwnData ? null : toLog(evaluation.metrics()))
         .build();
   }
 
-  private static Object toLog(Answers answers) {
+  private static Object toLog(Metrics answers) {
     return switch (answers) {
-      case ClassAnswers own ->
+      case ClassMetrics own ->
           new io.coppice.schemas.ClassAnswers(
               own.samples(),
               own.predicted(),
               own.correct(),
               own.auc().isPresent() ? own.auc().getAsDouble() : null);
-      case NumberAnswers own ->
+      case NumberMetrics own ->
           new io.coppice.schemas.NumberAnswers(
               own.error(), own.distance(), own.squaredError(), own.offset(), own.squaredOffset());
     };
@@ -62,11 +62,11 @@ public final class EvaluationRecords {
    *
    * @throws IllegalArgumentException if they are not possible
    */
-  public static Optional<Answers> answers(RoundEvaluated evaluated) {
+  public static Optional<Metrics> answers(RoundEvaluated evaluated) {
     return switch (evaluated.getAnswers()) {
       case io.coppice.schemas.ClassAnswers found ->
           Optional.of(
-              new ClassAnswers(
+              new ClassMetrics(
                   found.getSamples(),
                   found.getPredicted(),
                   found.getCorrect(),
@@ -75,7 +75,7 @@ public final class EvaluationRecords {
                       : OptionalDouble.of(found.getAuc())));
       case io.coppice.schemas.NumberAnswers found ->
           Optional.of(
-              new NumberAnswers(
+              new NumberMetrics(
                   found.getError(),
                   found.getDistance(),
                   found.getSquaredError(),
@@ -88,8 +88,8 @@ public final class EvaluationRecords {
   /** The accuracy, or R² if the run predicts a number; NaN if the answers are of another kind. */
   public static double accuracy(RoundEvaluated evaluated) {
     return answers(evaluated)
-        .filter(NumberAnswers.class::isInstance)
-        .map(answers -> ((NumberAnswers) answers).r2().orElse(0))
+        .filter(NumberMetrics.class::isInstance)
+        .map(answers -> ((NumberMetrics) answers).r2().orElse(0))
         .orElse(evaluated.getAccuracy());
   }
 
@@ -103,10 +103,10 @@ public final class EvaluationRecords {
           .map(
               answers ->
                   switch (answers) {
-                    case Answers _ when !run.isComputable() -> true;
-                    case ClassAnswers classes ->
+                    case Metrics _ when !run.isComputable() -> true;
+                    case ClassMetrics classes ->
                         classes.samples().size() == run.dataSpec().classes().size();
-                    case NumberAnswers _ -> run.dataSpec().target().isPresent();
+                    case NumberMetrics _ -> run.dataSpec().target().isPresent();
                   })
           .orElse(true);
     } catch (IllegalArgumentException e) {
@@ -131,13 +131,13 @@ public final class EvaluationRecords {
         .build();
   }
 
-  private static Optional<Answers> sum(Answers one, Answers other, double share) {
-    if (one instanceof ClassAnswers first
-        && other instanceof ClassAnswers second
+  private static Optional<Metrics> sum(Metrics one, Metrics other, double share) {
+    if (one instanceof ClassMetrics first
+        && other instanceof ClassMetrics second
         && first.samples().size() == second.samples().size()) {
       return Optional.of(first.plus(second));
     }
-    return one instanceof NumberAnswers first && other instanceof NumberAnswers second
+    return one instanceof NumberMetrics first && other instanceof NumberMetrics second
         ? Optional.of(first.plus(second, share))
         : Optional.empty();
   }

@@ -60,16 +60,16 @@ final class DataSettings {
                 "data.pictures.size",
                 "height and width, such as [64, 64]",
                 "that of model.input",
-                "Size that agents give all pictures")
+                "Size that agents give all images")
             .in("data.pictureSize"),
-        of("data.pictures.colours", "rgb or grey", "rgb", "Colours of pictures with that size")
+        of("data.pictures.colours", "rgb or grey", "rgb", "Colours of images with that size")
             .in("data.pictureColours")
             .otherwise(run -> "rgb"),
         of(
                 "data.pictures.fit",
                 "one of crop, pad, stretch",
                 "crop",
-                "What agents do with pictures of other proportions: cut them, add bars, or distort"
+                "What agents do with images of other proportions: cut them, add bars, or distort"
                     + " them")
             .in("data.pictureFit")
             .otherwise(run -> "crop"),
@@ -77,7 +77,7 @@ final class DataSettings {
                 "data.means",
                 "a list of numbers",
                 "0 for each channel",
-                "Subtracted from each channel of arrays and pictures")
+                "Subtracted from each channel of arrays and images")
             .otherwise(run -> everyChannel(run, 0)),
         of(
                 "data.deviations",
@@ -143,7 +143,7 @@ final class DataSettings {
     return !shares.isEmpty() && Collections.max(shares) >= UNEVEN * Collections.min(shares);
   }
 
-  /** The model's input for columns or pictures; empty if the definition has none. */
+  /** The model's input for columns or images; empty if the definition has none. */
   static Optional<String> input(TrainingRun run) {
     List<Integer> size = data(run).getPictureSize();
     int channels = data(run).getPictureColours() == PictureColours.GREY ? 1 : 3;

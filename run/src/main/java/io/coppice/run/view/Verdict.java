@@ -7,9 +7,9 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Target;
-import io.coppice.learning.training.Answers;
-import io.coppice.learning.training.ClassAnswers;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.learning.training.Metrics;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.user.Figures;
@@ -36,7 +36,7 @@ public final class Verdict {
   private final RoundEvaluated evaluated;
 
   /** Null in older records. */
-  private final Answers answers;
+  private final Metrics answers;
 
   /** Null until a name is needed. */
   private DataSpec data;
@@ -70,8 +70,8 @@ public final class Verdict {
   private List<String> figures() {
     List<String> figures = new ArrayList<>();
     switch (answers) {
-      case ClassAnswers classes -> addClasses(classes, figures);
-      case NumberAnswers numbers -> addNumbers(numbers, figures);
+      case ClassMetrics classes -> addClasses(classes, figures);
+      case NumberMetrics numbers -> addNumbers(numbers, figures);
       case null -> {
         if (isJudged()) {
           figures.add("accuracy " + decimals(evaluated.getAccuracy(), 4));
@@ -82,7 +82,7 @@ public final class Verdict {
     return figures;
   }
 
-  private void addClasses(ClassAnswers classes, List<String> figures) {
+  private void addClasses(ClassMetrics classes, List<String> figures) {
     classes
         .rare()
         .ifPresent(
@@ -98,7 +98,7 @@ public final class Verdict {
             decimals(classes.accuracy(), 4), name(largest), decimals(classes.share(largest), 4)));
   }
 
-  private void addNumbers(NumberAnswers numbers, List<String> figures) {
+  private void addNumbers(NumberMetrics numbers, List<String> figures) {
     figures.add(
         String.format(
             "mean absolute error %s (always the mean: %s)",
@@ -125,7 +125,7 @@ public final class Verdict {
    * many.
    */
   public Optional<String> recall() {
-    return answers instanceof ClassAnswers classes && classes.samples().size() <= MOST_CLASSES
+    return answers instanceof ClassMetrics classes && classes.samples().size() <= MOST_CLASSES
         ? Optional.of(
             IntStream.range(0, classes.samples().size())
                 .mapToObj(label -> recall(classes.recall(label)) + " of " + name(label))
@@ -148,7 +148,7 @@ public final class Verdict {
    */
   public double score() {
     return switch (answers) {
-      case ClassAnswers classes when classes.rare().isPresent() -> classes.balancedAccuracy();
+      case ClassMetrics classes when classes.rare().isPresent() -> classes.balancedAccuracy();
       case null, default -> EvaluationRecords.accuracy(evaluated);
     };
   }
@@ -156,8 +156,8 @@ public final class Verdict {
   /** The name of {@link #score}. */
   public String scoreName() {
     return switch (answers) {
-      case ClassAnswers classes when classes.rare().isPresent() -> "balanced accuracy";
-      case NumberAnswers _ -> "R²";
+      case ClassMetrics classes when classes.rare().isPresent() -> "balanced accuracy";
+      case NumberMetrics _ -> "R²";
       case null, default -> "accuracy";
     };
   }
@@ -176,12 +176,12 @@ public final class Verdict {
     }
     json.put("score", score());
     switch (answers) {
-      case ClassAnswers classes -> {
+      case ClassMetrics classes -> {
         json.put("accuracy", classes.accuracy())
             .put("balancedAccuracy", classes.balancedAccuracy());
         classes.auc().ifPresent(auc -> json.put("auc", auc));
       }
-      case NumberAnswers numbers -> {
+      case NumberMetrics numbers -> {
         json.put("meanAbsoluteError", numbers.error());
         numbers.r2().ifPresent(r2 -> json.put("r2", r2));
       }
@@ -194,7 +194,7 @@ public final class Verdict {
     addTo(json);
     json.put("scoreName", scoreName());
     switch (answers) {
-      case ClassAnswers classes -> {
+      case ClassMetrics classes -> {
         json.put("largestClass", name(classes.largest()))
             .put("largestClassShare", classes.share(classes.largest()));
         classes.rare().ifPresent(rare -> json.put("rarestClass", name(rare)));
@@ -202,13 +202,13 @@ public final class Verdict {
         IntStream.range(0, classes.samples().size())
             .forEach(label -> list.add(json(classes, label)));
       }
-      case NumberAnswers numbers ->
+      case NumberMetrics numbers ->
           json.put("meanAbsoluteErrorOfMean", numbers.distance()).put("unit", unit());
       case null -> {}
     }
   }
 
-  private ObjectNode json(ClassAnswers classes, int label) {
+  private ObjectNode json(ClassMetrics classes, int label) {
     ObjectNode one =
         JSON.createObjectNode()
             .put("name", name(label))

@@ -83,15 +83,15 @@ class DataDefaultsTest {
     assertThat(fitted.notes()).isEmpty();
   }
 
-  /** Readers scale published data. Somebody's own pictures may have the same shape. */
+  /** Readers scale published data. Somebody's own images may have the same shape. */
   @Test
-  void picturesInTheShapeOfPublishedDataStayAsTheyAre() throws IOException {
+  void imagesInTheShapeOfPublishedDataStayAsTheyAre() throws IOException {
     for (String name : List.of("0", "1", "2", "3", "4", "5", "6", "7", "8", "9")) {
       Path folder = Files.createDirectories(directory.resolve("photos").resolve(name));
-      BufferedImage picture = new BufferedImage(32, 32, BufferedImage.TYPE_INT_RGB);
-      picture.setRGB(0, 0, 0xff0000);
-      ImageIO.write(picture, "png", folder.resolve("a.png").toFile());
-      ImageIO.write(picture, "png", folder.resolve("b.png").toFile());
+      BufferedImage image = new BufferedImage(32, 32, BufferedImage.TYPE_INT_RGB);
+      image.setRGB(0, 0, 0xff0000);
+      ImageIO.write(image, "png", folder.resolve("a.png").toFile());
+      ImageIO.write(image, "png", folder.resolve("b.png").toFile());
     }
     Dataset data = Datasets.open(directory.resolve("photos"), Split.TRAIN);
     float[] first = new float[3 * 32 * 32];

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.entry;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.run.ledger.RunState;
@@ -176,7 +176,7 @@ class RunViewTest {
       ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
       close(view, run, state, mask, round);
       Evaluation evaluation =
-          new Evaluation(new NumberAnswers(90, 80, squaredErrors[round], 0, 10_000), 1, 10);
+          new Evaluation(new NumberMetrics(90, 80, squaredErrors[round], 0, 10_000), 1, 10);
       take(
           view,
           Topic.METRICS,

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.within;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.learning.training.Answers;
-import io.coppice.learning.training.ClassAnswers;
+import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.NumberAnswers;
+import io.coppice.learning.training.Metrics;
+import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.EvaluationRecords;
@@ -27,15 +27,15 @@ import org.junit.jupiter.api.Test;
 
 class VerdictTest {
 
-  private static final ClassAnswers EVEN =
-      new ClassAnswers(
+  private static final ClassMetrics EVEN =
+      new ClassMetrics(
           List.of(30, 40, 30), List.of(33, 35, 32), List.of(27, 34, 30), OptionalDouble.empty());
 
-  private static final ClassAnswers UNEVEN =
-      new ClassAnswers(
+  private static final ClassMetrics UNEVEN =
+      new ClassMetrics(
           List.of(60, 38, 2), List.of(62, 37, 1), List.of(60, 37, 1), OptionalDouble.empty());
 
-  private static final NumberAnswers NUMBERS = new NumberAnswers(16428.4, 92552, 400, 10, 10_100);
+  private static final NumberMetrics NUMBERS = new NumberMetrics(16428.4, 92552, 400, 10, 10_100);
 
   private static final String WEIGHTS = "src/test/resources/gru.npz";
 
@@ -48,7 +48,7 @@ class VerdictTest {
   private static final RunDefinition CLASSES =
       run(DataDefinition.newBuilder().setClasses(List.of("cat", "dog", "gnu")));
 
-  private static RoundEvaluated evaluated(RunDefinition run, Answers answers) {
+  private static RoundEvaluated evaluated(RunDefinition run, Metrics answers) {
     return EvaluationRecords.toLog(
         run, 3, "evaluator", new Evaluation(answers, 0.25, 100), 1, System.nanoTime());
   }

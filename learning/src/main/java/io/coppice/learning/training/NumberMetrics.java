@@ -11,9 +11,9 @@ import java.util.OptionalDouble;
  * @param offset the right number minus the run's mean
  * @param squaredOffset square of the offset
  */
-public record NumberAnswers(
+public record NumberMetrics(
     double error, double distance, double squaredError, double offset, double squaredOffset)
-    implements Answers {
+    implements Metrics {
 
   /**
    * The explained share of the variance; empty if all right numbers are the same. Below 0, always
@@ -31,8 +31,8 @@ public record NumberAnswers(
    *
    * @param share of the other one in all samples, in [0, 1]
    */
-  public NumberAnswers plus(NumberAnswers other, double share) {
-    return new NumberAnswers(
+  public NumberMetrics plus(NumberMetrics other, double share) {
+    return new NumberMetrics(
         mean(error, other.error, share),
         mean(distance, other.distance, share),
         mean(squaredError, other.squaredError, share),

@@ -17,20 +17,20 @@ import java.util.stream.IntStream;
  * @param correct how often it was the right one
  * @param auc area under the ROC curve; only with two classes that both have samples
  */
-public record ClassAnswers(
+public record ClassMetrics(
     List<Integer> samples, List<Integer> predicted, List<Integer> correct, OptionalDouble auc)
-    implements Answers {
+    implements Metrics {
 
   /** A rare class has a smaller share than this, and less than half of an even one. */
   private static final double RARE = 0.1;
 
-  public ClassAnswers {
+  public ClassMetrics {
     samples = List.copyOf(samples);
     predicted = List.copyOf(predicted);
     correct = List.copyOf(correct);
     checkArgument(
         arePossible(samples, predicted, correct),
-        "Answers have other classes, or more are right than there are samples.");
+        "Metrics have other classes, or more are right than there are samples.");
   }
 
   private static boolean arePossible(
@@ -98,8 +98,8 @@ public record ClassAnswers(
   }
 
   /** The answers on both test sets. The area under their common curve is unknown. */
-  public ClassAnswers plus(ClassAnswers other) {
-    return new ClassAnswers(
+  public ClassMetrics plus(ClassMetrics other) {
+    return new ClassMetrics(
         sums(samples, other.samples),
         sums(predicted, other.predicted),
         sums(correct, other.correct),

@@ -10,31 +10,31 @@ import java.util.stream.IntStream;
 
 /**
  * Turns what decoders return into grey, or red, green and blue. Java's own conversion would
- * brighten grey pictures. What is transparent becomes white, as on paper.
+ * brighten grey images. What is transparent becomes white, as on paper.
  */
-final class PictureColours {
+final class ImageColours {
 
   private static final int WHITE = 255;
 
-  private PictureColours() {}
+  private ImageColours() {}
 
-  static Picture of(BufferedImage image) throws IOException {
-    return image.getColorModel() instanceof IndexColorModel palette
-        ? ofPalette(image.getRaster(), palette)
-        : ofSamples(image.getRaster(), image.getColorModel());
+  static Image of(BufferedImage decoded) throws IOException {
+    return decoded.getColorModel() instanceof IndexColorModel palette
+        ? ofPalette(decoded.getRaster(), palette)
+        : ofSamples(decoded.getRaster(), decoded.getColorModel());
   }
 
-  private static Picture ofSamples(Raster raster, ColorModel model) throws IOException {
+  private static Image ofSamples(Raster raster, ColorModel model) throws IOException {
     if (raster.getTransferType() == DataBuffer.TYPE_FLOAT
         || raster.getTransferType() == DataBuffer.TYPE_DOUBLE) {
       throw new IOException("it has fractions instead of colours; save it as a NumPy array");
     }
     int colours = model.getNumColorComponents();
-    Picture picture = new Picture(colours < 3 ? 1 : 3, raster.getHeight(), raster.getWidth());
+    Image image = new Image(colours < 3 ? 1 : 3, raster.getHeight(), raster.getWidth());
     int plane = raster.getHeight() * raster.getWidth();
     int[] black = colours == 4 ? samples(raster, 3) : new int[0];
     int[] opacity = model.hasAlpha() ? samples(raster, colours) : new int[0];
-    for (int c = 0; c < picture.channels(); c++) {
+    for (int c = 0; c < image.channels(); c++) {
       int[] samples = samples(raster, c);
       for (int i = 0; i < plane; i++) {
         int value = samples[i];
@@ -44,10 +44,10 @@ final class PictureColours {
         if (opacity.length > 0) {
           value = onWhite(value, opacity[i]);
         }
-        picture.pixels()[c * plane + i] = (byte) value;
+        image.pixels()[c * plane + i] = (byte) value;
       }
     }
-    return picture;
+    return image;
   }
 
   /** A channel in 8 bits. */
@@ -63,7 +63,7 @@ final class PictureColours {
     return samples;
   }
 
-  private static Picture ofPalette(Raster raster, IndexColorModel palette) {
+  private static Image ofPalette(Raster raster, IndexColorModel palette) {
     int[] colours = new int[palette.getMapSize()];
     palette.getRGBs(colours);
     int[][] values = new int[3][colours.length];
@@ -75,14 +75,14 @@ final class PictureColours {
     boolean isGrey =
         IntStream.range(0, colours.length)
             .allMatch(i -> values[0][i] == values[1][i] && values[1][i] == values[2][i]);
-    Picture picture = new Picture(isGrey ? 1 : 3, raster.getHeight(), raster.getWidth());
+    Image image = new Image(isGrey ? 1 : 3, raster.getHeight(), raster.getWidth());
     int[] indices = raster.getSamples(0, 0, raster.getWidth(), raster.getHeight(), 0, (int[]) null);
-    for (int c = 0; c < picture.channels(); c++) {
+    for (int c = 0; c < image.channels(); c++) {
       for (int i = 0; i < indices.length; i++) {
-        picture.pixels()[c * indices.length + i] = (byte) values[c][indices[i]];
+        image.pixels()[c * indices.length + i] = (byte) values[c][indices[i]];
       }
     }
-    return picture;
+    return image;
   }
 
   private static int onWhite(int value, int opacity) {

@@ -23,23 +23,23 @@ import javax.imageio.stream.ImageInputStream;
 import javax.imageio.stream.MemoryCacheImageInputStream;
 
 /**
- * A file with a picture. Its content shows the format; its name may be wrong.
+ * A file with an image. Its content shows the format; its name may be wrong.
  *
  * @param name what the user calls it
  */
-record PictureFile(String name, Content content) {
+record ImageFile(String name, Content content) {
 
   /** Opens a file. */
   interface Content {
     InputStream open() throws IOException;
   }
 
-  /** Size of a picture as it was seen. */
+  /** Size of an image as it was seen. */
   record Size(int height, int width) {}
 
-  /** A file without a usable picture. The message is a sentence that names it. */
+  /** A file without a usable image. The message is a sentence that names it. */
   static final class UnusableException extends Exception {
-    private UnusableException(PictureFile file, String problem) {
+    private UnusableException(ImageFile file, String problem) {
       super(file.name + " " + problem + ".");
     }
   }
@@ -51,8 +51,8 @@ record PictureFile(String name, Content content) {
   private static final String USUAL_NAMES =
       "(?i).*\\.(jpe?g|jfif|png|webp|gif|bmp|tiff?|hei[cf]|avif|psd|arw|crw|cr2|nef|orf|raf|rw2)";
 
-  /** Whether the file was meant to be a picture. It may be broken, or in a format of few tools. */
-  boolean isPicture() {
+  /** Whether the file was meant to be an image. It may be broken, or in a format of few tools. */
+  boolean isImage() {
     try {
       return name.matches(USUAL_NAMES) || READABLE.contains(type());
     } catch (IOException e) {
@@ -78,13 +78,13 @@ record PictureFile(String name, Content content) {
         });
   }
 
-  /** The picture as it was seen. */
-  Picture decode() throws UnusableException {
+  /** The image as it was seen. */
+  Image decode() throws UnusableException {
     return read(
         (reader, orientation) -> {
-          // A small file may claim a huge picture.
+          // A small file may claim a huge image.
           DataFiles.checkSize(name, 4.0 * reader.getHeight(0) * reader.getWidth(0));
-          return PictureColours.of(reader.read(0)).turned(orientation);
+          return ImageColours.of(reader.read(0)).turned(orientation);
         });
   }
 
@@ -100,7 +100,7 @@ record PictureFile(String name, Content content) {
         throw new UnusableException(
             this,
             type == FileType.Unknown
-                ? "is no picture"
+                ? "is no image"
                 : "has the format " + type.getName() + "; save it as JPEG or PNG");
       }
       if (type == FileType.WebP) {
@@ -117,7 +117,7 @@ record PictureFile(String name, Content content) {
           reader.setInput(in);
           reader.addIIOReadWarningListener((source, warning) -> warnings.add(warning));
           T result = reading.from(reader, orientation);
-          if (warnings.stream().anyMatch(PictureFile::isDamage)) {
+          if (warnings.stream().anyMatch(ImageFile::isDamage)) {
             throw new EOFException();
           }
           return result;
@@ -128,12 +128,12 @@ record PictureFile(String name, Content content) {
     } catch (DataFormatException e) {
       throw e;
     } catch (IOException | RuntimeException e) { // decoders throw anything at broken files
-      boolean isCutOff = isEnd(e) || warnings.stream().anyMatch(PictureFile::isDamage);
+      boolean isCutOff = isEnd(e) || warnings.stream().anyMatch(ImageFile::isDamage);
       throw new UnusableException(
           this,
           isCutOff
               ? "ends too early"
-              : "is damaged, or a kind of picture that Coppice cannot decode");
+              : "is damaged, or a kind of image that Coppice cannot decode");
     }
   }
 

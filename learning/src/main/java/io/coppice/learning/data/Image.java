@@ -1,35 +1,34 @@
 package io.coppice.learning.data;
 
 /**
- * A decoded picture.
+ * A decoded image.
  *
  * @param channels 1 for grey, 3 for red, green, blue
  * @param pixels one byte per value, in the order channel, row, column
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record Picture(int channels, int height, int width, byte[] pixels) {
+record Image(int channels, int height, int width, byte[] pixels) {
 
-  /** A part of a picture, in pixels; may start and end within one. */
+  /** A part of an image, in pixels; may start and end within one. */
   record Area(double left, double top, double width, double height) {}
 
-  Picture(int channels, int height, int width) {
+  Image(int channels, int height, int width) {
     this(channels, height, width, new byte[channels * height * width]);
   }
 
   /**
-   * The picture as it was seen.
+   * The image as it was seen.
    *
    * @param orientation EXIF's number for how the camera was held; 1 is upright
    */
-  Picture turned(int orientation) {
+  Image turned(int orientation) {
     if (orientation < 2 || orientation > 8) {
       return this;
     }
     boolean isOnItsSide = orientation >= 5;
     boolean startsAtLastRow = "3467".indexOf('0' + orientation) >= 0;
     boolean startsAtLastColumn = "2378".indexOf('0' + orientation) >= 0;
-    Picture turned =
-        new Picture(channels, isOnItsSide ? width : height, isOnItsSide ? height : width);
+    Image turned = new Image(channels, isOnItsSide ? width : height, isOnItsSide ? height : width);
     int next = 0;
     for (int c = 0; c < channels; c++) {
       for (int y = 0; y < turned.height; y++) {
@@ -45,12 +44,12 @@ record Picture(int channels, int height, int width, byte[] pixels) {
     return turned;
   }
 
-  /** The picture with this many channels, 1 or 3. */
-  Picture in(int wanted) {
+  /** The image with this many channels, 1 or 3. */
+  Image in(int wanted) {
     if (wanted == channels) {
       return this;
     }
-    Picture converted = new Picture(wanted, height, width);
+    Image converted = new Image(wanted, height, width);
     int plane = height * width;
     for (int i = 0; i < plane; i++) {
       if (wanted == 1) { // as eyes see brightness
@@ -68,11 +67,11 @@ record Picture(int channels, int height, int width, byte[] pixels) {
     return converted;
   }
 
-  /** A part of the picture in another size. */
-  Picture scaled(Area area, int newHeight, int newWidth) {
+  /** A part of the image in another size. */
+  Image scaled(Area area, int newHeight, int newWidth) {
     Weights across = Weights.of(area.left, area.width, width, newWidth);
     Weights down = Weights.of(area.top, area.height, height, newHeight);
-    Picture scaled = new Picture(channels, newHeight, newWidth);
+    Image scaled = new Image(channels, newHeight, newWidth);
     float[] narrow = new float[height * newWidth];
     for (int c = 0; c < channels; c++) {
       int plane = c * height * width;

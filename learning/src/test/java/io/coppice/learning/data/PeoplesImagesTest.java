@@ -20,8 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Pictures and arrays with traits that are common in practice. */
-class PeoplesPicturesTest {
+/** Images and arrays with traits that are common in practice. */
+class PeoplesImagesTest {
 
   private static final Path CASES = Path.of("src", "test", "resources", "data", "cases");
 
@@ -34,7 +34,7 @@ class PeoplesPicturesTest {
       textBlock =
           """
           case               | samples | shape       | classes         | told
-          phone-photos       | 5       | 3 x 18 x 24 | box, disc       | Left out: 1 of 6 pictures. disc/5.jpg ends too early.
+          phone-photos       | 5       | 3 x 18 x 24 | box, disc       | Left out: 1 of 6 images. disc/5.jpg ends too early.
           turned-photos      | 4       | 1 x 16 x 16 | down, up        |
           several-formats    | 6       | 3 x 16 x 16 | box, disc, ring |
           nested-twice       | 6       | 3 x 16 x 16 | box, disc       | Left out: unsorted, neither for training nor for tests.
@@ -61,7 +61,7 @@ class PeoplesPicturesTest {
       delimiter = '|',
       textBlock =
           """
-          class-in-file-name | CASE/train has all its 4 pictures in one folder; make a folder for each class, as in CASE/train/CLASS/box.0.png.
+          class-in-file-name | CASE/train has all its 4 images in one folder; make a folder for each class, as in CASE/train/CLASS/box.0.png.
           """)
   void orTheMessageHelps(String name, String message) {
     Path path = CASES.resolve(name);
@@ -78,23 +78,23 @@ class PeoplesPicturesTest {
       textBlock =
           """
           files                                                              | classes           | told
-          my/cat/1.png, my/dog/1.png, my/.DS_Store, __MACOSX/my/cat/._1.png  | cat, dog          | Left out: 2 files without a picture (__MACOSX, .DS_Store).
-          cat/1.JPG, dog/1.JPG, dog/Thumbs.db                                | cat, dog          | Left out: 1 file without a picture (Thumbs.db).
+          my/cat/1.png, my/dog/1.png, my/.DS_Store, __MACOSX/my/cat/._1.png  | cat, dog          | Left out: 2 files without an image (__MACOSX, .DS_Store).
+          cat/1.JPG, dog/1.JPG, dog/Thumbs.db                                | cat, dog          | Left out: 1 file without an image (Thumbs.db).
           car/1.png, train/1.png, plane/1.png                                | car, plane, train |
-          cat/1.png, dog/1.png, bird/                                        | cat, dog          | Left out: 1 folder without further pictures (bird).
-          cat/1.png, dog/1.png, dog/again>..                                 | cat, dog          | Left out: 1 folder without further pictures (again).
-          cat/1.png, dog/1.png, dog/2.png>/dev/zero                          | cat, dog          | Left out: 1 file without a picture (2.png).
-          cat/1.png, dog/1.png, bird/1.heic                                  | cat, dog          | Left out: 1 of 3 pictures. bird/1.heic has the format HEIF; save it as JPEG or PNG. No picture is left of bird.
-          cat/1.png, dog/1.png, dog/page.jpg                                 | cat, dog          | Left out: 1 of 3 pictures. dog/page.jpg is no picture.
-          cat/1.png, dog/1.png, logo.png                                     | cat, dog          | Left out: 1 picture beside the folders of the classes (logo.png).
+          cat/1.png, dog/1.png, bird/                                        | cat, dog          | Left out: 1 folder without further images (bird).
+          cat/1.png, dog/1.png, dog/again>..                                 | cat, dog          | Left out: 1 folder without further images (again).
+          cat/1.png, dog/1.png, dog/2.png>/dev/zero                          | cat, dog          | Left out: 1 file without an image (2.png).
+          cat/1.png, dog/1.png, bird/1.heic                                  | cat, dog          | Left out: 1 of 3 images. bird/1.heic has the format HEIF; save it as JPEG or PNG. No image is left of bird.
+          cat/1.png, dog/1.png, dog/page.jpg                                 | cat, dog          | Left out: 1 of 3 images. dog/page.jpg is no image.
+          cat/1.png, dog/1.png, logo.png                                     | cat, dog          | Left out: 1 image beside the folders of the classes (logo.png).
           training set/cat/1.png, training set/dog/1.png, test set/cat/1.png | cat, dog          |
           cat/siamese/1.png, cat/persian/1.png, dog/pug/1.png, dog/2.png     | cat, dog          |
           cat/images/1.png, dog/images/1.png                                 | cat, dog          |
           cat/1.JPG, cat/1_mask_2.png, cat/seg-1.png, with_mask/1_mask.png   | cat, with_mask    | Left out: 2 masks (1_mask_2.png, seg-1.png).
           a/images/1.png, a/masks/1.png, b/images/2.png, b/masks/2.png       | a, b              | Left out: 2 masks (1.png, 2.png).
           ill/1.png                                                          | ill               |
-          images_1/1.png, images_2/2.png, names.csv                          | cat, dog          | Left out: 1 of 3 rows, because there are no pictures 3.png.
-          images/1.png, images/2.png, names.csv                              | cat, dog          | Left out: 1 of 3 rows, because there are no pictures 3.png.
+          images_1/1.png, images_2/2.png, names.csv                          | cat, dog          | Left out: 1 of 3 rows, because there are no images 3.png.
+          images/1.png, images/2.png, names.csv                              | cat, dog          | Left out: 1 of 3 rows, because there are no images 3.png.
           """)
   void areFoundWhereverPeoplePutThem(
       String files, String classes, String told, @TempDir Path directory) throws IOException {
@@ -136,7 +136,7 @@ class PeoplesPicturesTest {
 
   /** As in many competitions. */
   @Test
-  void aTableMayNamePicturesToPredict(@TempDir Path directory) throws IOException {
+  void aTableMayNameImagesToPredict(@TempDir Path directory) throws IOException {
     write("1.png", directory.resolve("train/1.png"));
     write("2.png", directory.resolve("train/2.png"));
     write("7.png", directory.resolve("test/7.png"));
@@ -150,8 +150,8 @@ class PeoplesPicturesTest {
     Dataset table = Datasets.open(directory.resolve("test.csv"), Split.TEST);
     assertThatThrownBy(() -> table.fitToPredict(DataSpec.numbered(2), input))
         .hasMessage(
-            "The run takes pictures, and these data are a table; name the folder with the"
-                + " pictures.");
+            "The run takes images, and these data are a table; name the folder with the"
+                + " images.");
   }
 
   @Test
@@ -170,7 +170,7 @@ class PeoplesPicturesTest {
     write("1.png", directory.resolve("masks/1.png"));
     assertThatThrownBy(() -> Datasets.open(directory, Split.TRAIN))
         .isInstanceOf(DataFormatException.class)
-        .hasMessageStartingWith(directory + " has pictures and masks, so each pixel has a class;");
+        .hasMessageStartingWith(directory + " has images and masks, so each pixel has a class;");
   }
 
   private static void write(String name, Path path) throws IOException {
@@ -178,9 +178,9 @@ class PeoplesPicturesTest {
     switch (name.replaceFirst(".*[./]", "")) {
       case "" -> {}
       case "png", "JPG" -> {
-        BufferedImage picture = new BufferedImage(8, 8, BufferedImage.TYPE_3BYTE_BGR);
-        picture.setRGB(4, 4, 0xffffff);
-        ImageIO.write(picture, "png", path.toFile());
+        BufferedImage image = new BufferedImage(8, 8, BufferedImage.TYPE_3BYTE_BGR);
+        image.setRGB(4, 4, 0xffffff);
+        ImageIO.write(image, "png", path.toFile());
       }
       case "heic" -> Files.writeString(path, "\0\0\0\30ftypheic\0\0\0\0mif1heic");
       case "csv" -> Files.writeString(path, "file,label\n1.png,cat\n2.png,dog\n3.png,dog\n");

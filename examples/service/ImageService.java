@@ -4,7 +4,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.export.SavedModel;
 import io.coppice.learning.export.SavedModel.Answer;
 
-/** A web service that says what a picture shows. Its arguments are a model file and a port. */
+/** A web service that says what an image shows. Its arguments are a model file and a port. */
 void main(String[] arguments) throws IOException {
   SavedModel model = SavedModel.open(Path.of(arguments[0]));
   int port = Integer.parseInt(arguments[1]);
@@ -18,7 +18,7 @@ void main(String[] arguments) throws IOException {
     }
   });
   server.start();
-  IO.println("Send pictures to http://127.0.0.1:" + server.getAddress().getPort());
+  IO.println("Send images to http://127.0.0.1:" + server.getAddress().getPort());
 }
 
 void reply(HttpExchange exchange, int status, String text) throws IOException {

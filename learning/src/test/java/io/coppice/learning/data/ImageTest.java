@@ -7,8 +7,8 @@ import java.util.Arrays;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Turns and resizes pictures as Pillow does, which computed the right answers. */
-class PictureTest {
+/** Turns and resizes images as Pillow does, which computed the right answers. */
+class ImageTest {
 
   @ParameterizedTest
   @CsvSource(
@@ -25,7 +25,7 @@ class PictureTest {
           8 | 246 135
           """)
   void turnsPhotosAsTheCameraWasHeld(int orientation, String rows) {
-    Picture upright = new Picture(1, 3, 2, new byte[] {1, 2, 3, 4, 5, 6}).turned(orientation);
+    Image upright = new Image(1, 3, 2, new byte[] {1, 2, 3, 4, 5, 6}).turned(orientation);
     assertThat(upright.pixels())
         .containsExactly(rows.replace(" ", "").chars().map(c -> c - '0').toArray());
     assertThat(upright.height()).isEqualTo(rows.split(" ").length);
@@ -40,14 +40,14 @@ class PictureTest {
           STRETCH | 4 | 4 | 61 150 93 132  120 131 116 117  147 118 112 121  138 156 139 108
           PAD     | 6 | 3 | 0 0 0  0 0 0  110 121 121  145 125 119  0 0 0  0 0 0
           """)
-  void resizesPictures(PictureFit fit, int height, int width, String pixels) {
-    Picture picture = new Picture(1, 6, 9);
+  void resizesImages(ImageFit fit, int height, int width, String pixels) {
+    Image image = new Image(1, 6, 9);
     for (int i = 0; i < 54; i++) {
       int row = i / 9;
       int column = i % 9;
-      picture.pixels()[i] = (byte) (row * 37 + column * 53 + row * column * 11);
+      image.pixels()[i] = (byte) (row * 37 + column * 53 + row * column * 11);
     }
-    Picture resized = fit.apply(picture, height, width);
+    Image resized = fit.apply(image, height, width);
     int[] expected = Arrays.stream(pixels.split(" +")).mapToInt(Integer::parseInt).toArray();
     for (int i = 0; i < expected.length; i++) {
       assertThat(resized.pixels()[i] & 0xff).isCloseTo(expected[i], within(1)); // rounding

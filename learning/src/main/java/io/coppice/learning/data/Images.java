@@ -2,8 +2,8 @@ package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.format;
 
-import io.coppice.learning.data.PictureFile.Size;
-import io.coppice.learning.data.PictureFile.UnusableException;
+import io.coppice.learning.data.ImageFile.Size;
+import io.coppice.learning.data.ImageFile.UnusableException;
 import io.coppice.learning.random.SplitMix64;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -17,27 +17,27 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
-/** Decoded pictures, all in one format. Keeps the files, because a run may want another format. */
-final class Pictures implements Samples {
+/** Decoded images, all in one format. Keeps the files, because a run may want another format. */
+final class Images implements Samples {
 
-  /** Larger pictures are scaled down unless a run wants more: training would take too long. */
+  /** Larger images are scaled down unless a run wants more: training would take too long. */
   private static final int USUAL_MOST = 128;
 
   /**
-   * A picture in a file.
+   * An image in a file.
    *
    * @param className empty if nobody knows it
    * @param place start of a message about the sample
    * @param row in its table, and in the columns with names
    */
-  record Sample(PictureFile file, String className, String place, int row) {}
+  record Sample(ImageFile file, String className, String place, int row) {}
 
   /**
    * What a network takes.
    *
    * @param channels 1 for grey, 3 for red, green, blue
    */
-  record Format(int channels, int height, int width, PictureFit fit) {
+  record Format(int channels, int height, int width, ImageFit fit) {
 
     int size() {
       return channels * height * width;
@@ -45,19 +45,19 @@ final class Pictures implements Samples {
   }
 
   /**
-   * @param picture empty if the file has none
-   * @param problem why there is no picture
-   * @param hash of the picture in its own size, which does not depend on other pictures
+   * @param image empty if the file has none
+   * @param problem why there is no image
+   * @param hash of the image in its own size, which does not depend on other images
    */
-  private record Result(Sample sample, Optional<Picture> picture, String problem, long hash) {
+  private record Result(Sample sample, Optional<Image> image, String problem, long hash) {
 
     static Result of(Sample sample, Size size) {
       try {
-        Picture picture = sample.file.decode();
+        Image image = sample.file.decode();
         CRC32 sum = new CRC32();
-        sum.update(picture.pixels());
-        long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(picture.pixels()));
-        Picture fitted = PictureFit.CROP.apply(picture, size.height(), size.width());
+        sum.update(image.pixels());
+        long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
+        Image fitted = ImageFit.CROP.apply(image, size.height(), size.width());
         return new Result(sample, Optional.of(fitted), "", hash);
       } catch (UnusableException e) {
         return new Result(sample, Optional.empty(), e.getMessage(), 0);
@@ -65,62 +65,62 @@ final class Pictures implements Samples {
     }
   }
 
-  /** Where the pictures come from; empty for those of an array. */
+  /** Where the images come from; empty for those of an array. */
   private final List<Sample> samples;
 
   private final Format format;
   private final byte[] bytes;
-  private final Samples pixels;
+  private final Samples values;
 
   /** What happens to the sizes unless a run says something else; empty if nothing does. */
   private final String advice;
 
-  /** The pictures before a run wanted another format. */
-  private final Pictures original;
+  /** The images before a run wanted another format. */
+  private final Images original;
 
   /** In the format of the latest run. All its agents in this process share it. */
-  private Pictures latest = this;
+  private Images latest = this;
 
-  private Pictures(
-      List<Sample> samples, Format format, byte[] bytes, String advice, Pictures original) {
+  private Images(
+      List<Sample> samples, Format format, byte[] bytes, String advice, Images original) {
     this.samples = samples;
     this.format = format;
     this.bytes = bytes;
-    this.pixels = new Samples.OfBytes(bytes, format.size());
+    this.values = new Samples.OfBytes(bytes, format.size());
     this.advice = advice;
     this.original = original == null ? this : original;
   }
 
   /**
-   * Pictures from an array, all of one size.
+   * Images from an array, all of one size.
    *
-   * @param shape of a picture with 1 or 3 channels
-   * @param bytes picture after picture: channel, row, column. Not copied
+   * @param shape of an image with 1 or 3 channels
+   * @param bytes image after image: channel, row, column. Not copied
    */
   static Dataset ofArray(Dataset.Shape shape, byte[] bytes, Labels labels) {
-    Format format = new Format(shape.channels(), shape.height(), shape.width(), PictureFit.CROP);
-    return new Dataset(shape, new Pictures(List.of(), format, bytes, "", null), labels);
+    Format format = new Format(shape.channels(), shape.height(), shape.width(), ImageFit.CROP);
+    return new Dataset(shape, new Images(List.of(), format, bytes, "", null), labels);
   }
 
   /**
-   * Decodes pictures in parallel, in their usual size. Leaves out broken ones.
+   * Decodes images in parallel, in their usual size. Leaves out broken ones.
    *
-   * @param names columns that name the people or things in the pictures
+   * @param names columns that name the people or things in the images
    * @throws DataFormatException if none is left
    */
   static Dataset read(List<Sample> samples, Optional<Table> table, List<Column> names) {
-    List<Size> sizes = samples.parallelStream().flatMap(Pictures::size).toList();
+    List<Size> sizes = samples.parallelStream().flatMap(Images::size).toList();
     Size size = usual(sizes);
     checkSize(samples.size(), 3 * size.height() * size.width());
     List<Result> results = samples.parallelStream().map(sample -> Result.of(sample, size)).toList();
-    List<Result> good = results.stream().filter(result -> result.picture.isPresent()).toList();
+    List<Result> good = results.stream().filter(result -> result.image.isPresent()).toList();
     List<String> notes = good.size() < results.size() ? List.of(leftOut(results, good)) : List.of();
     Labels.Builder labels = new Labels.Builder();
     good.forEach(result -> labels.add(result.sample.className, () -> result.sample.place));
     int channels =
-        good.stream().mapToInt(result -> result.picture.get().channels()).max().orElseThrow();
-    Format format = new Format(channels, size.height(), size.width(), PictureFit.CROP);
-    byte[] bytes = bytes(good.size(), format, i -> good.get(i).picture.get());
+        good.stream().mapToInt(result -> result.image.get().channels()).max().orElseThrow();
+    Format format = new Format(channels, size.height(), size.width(), ImageFit.CROP);
+    byte[] bytes = bytes(good.size(), format, i -> good.get(i).image.get());
     String advice = sizes.stream().allMatch(size::equals) ? "" : resized(size);
     List<Sample> kept = good.stream().map(Result::sample).toList();
     long[] hashes = good.stream().mapToLong(Result::hash).toArray();
@@ -128,20 +128,20 @@ final class Pictures implements Samples {
     People people = new People(rows, i -> hashes[i], table, names);
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
-    return new Dataset(shape, new Pictures(kept, format, bytes, advice, null), found, people)
+    return new Dataset(shape, new Images(kept, format, bytes, advice, null), found, people)
         .noting(notes);
   }
 
-  private static void checkSize(double pictures, int size) {
-    DataFiles.checkSize("This data set of pictures", pictures * size);
+  private static void checkSize(double images, int size) {
+    DataFiles.checkSize("This data set of images", images * size);
   }
 
-  private static byte[] bytes(int count, Format format, IntFunction<Picture> pictures) {
+  private static byte[] bytes(int count, Format format, IntFunction<Image> images) {
     checkSize(count, format.size());
     ByteBuffer bytes = ByteBuffer.allocate(count * format.size());
     IntStream.range(0, count)
         .parallel()
-        .forEach(i -> bytes.put(i * format.size(), pictures.apply(i).in(format.channels).pixels()));
+        .forEach(i -> bytes.put(i * format.size(), images.apply(i).in(format.channels).pixels()));
     return bytes.array();
   }
 
@@ -171,58 +171,57 @@ final class Pictures implements Samples {
     String first =
         all.stream().map(Result::problem).filter(text -> !text.isEmpty()).findFirst().orElseThrow();
     if (good.isEmpty()) {
-      throw new DataFormatException("None of %,d pictures can be read. %s", all.size(), first);
+      throw new DataFormatException("None of %,d images can be read. %s", all.size(), first);
     }
     Set<String> lost = new TreeSet<>(all.stream().map(r -> r.sample.className).toList());
     good.forEach(result -> lost.remove(result.sample.className));
     return format(
-        "Left out: %,d of %,d pictures. %s%s",
+        "Left out: %,d of %,d images. %s%s",
         all.size() - good.size(),
         all.size(),
         first,
-        lost.isEmpty() ? "" : " No picture is left of " + String.join(", ", lost) + ".");
+        lost.isEmpty() ? "" : " No image is left of " + String.join(", ", lost) + ".");
   }
 
   private static String resized(Size size) {
     return format(
-        "The pictures become %d x %d, scaled and cropped. For another size, add --set"
+        "The images become %d x %d, scaled and cropped. For another size, add --set"
             + " \"data.pictures.size=[%d, %d]\" (height, width).",
         size.width(), size.height(), size.height(), size.width());
   }
 
   @Override
-  public boolean arePictures() {
+  public boolean areImages() {
     return true;
   }
 
   /** Pixels all have the same scale. */
   @Override
   public PixelScaling usualScaling(Dataset data) {
-    return pixels.usualScaling(data);
+    return values.usualScaling(data);
   }
 
   /** What a person should know before training on these classes. */
   void review(List<String> classes, Notes notes) {
     notes.addIf(!advice.isEmpty(), advice);
-    notes.addIf(
-        classes.size() == 1, "All pictures are of one class, %s.", DataSpec.listed(classes));
+    notes.addIf(classes.size() == 1, "All images are of one class, %s.", DataSpec.listed(classes));
   }
 
   /**
-   * Decodes the pictures again if a run wants another format.
+   * Decodes the images again if a run wants another format.
    *
    * @throws DataFormatException if a file has changed since it was first read
    */
   @Override
-  public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, PictureFit fit) {
-    boolean isPicture = wanted.height() > 1 && (wanted.channels() == 1 || wanted.channels() == 3);
-    return isPicture
+  public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
+    boolean isImage = wanted.height() > 1 && (wanted.channels() == 1 || wanted.channels() == 3);
+    return isImage
         ? Optional.of(
             original.in(new Format(wanted.channels(), wanted.height(), wanted.width(), fit)))
         : Optional.empty();
   }
 
-  private synchronized Pictures in(Format wanted) {
+  private synchronized Images in(Format wanted) {
     if (wanted.equals(format)) {
       return this;
     }
@@ -230,34 +229,34 @@ final class Pictures implements Samples {
       int count = bytes.length / format.size();
       byte[] fitted =
           bytes(count, wanted, i -> wanted.fit.apply(decode(i), wanted.height, wanted.width));
-      latest = new Pictures(samples, wanted, fitted, "", this);
+      latest = new Images(samples, wanted, fitted, "", this);
     }
     return latest;
   }
 
-  private Picture decode(int image) {
+  private Image decode(int sample) {
     if (samples.isEmpty()) {
-      int from = image * format.size();
-      return new Picture(
+      int from = sample * format.size();
+      return new Image(
           format.channels,
           format.height,
           format.width,
           Arrays.copyOfRange(bytes, from, from + format.size()));
     }
     try {
-      return samples.get(image).file.decode();
+      return samples.get(sample).file.decode();
     } catch (UnusableException e) {
-      throw new DataFormatException(e, "%s It was a picture before.", e.getMessage());
+      throw new DataFormatException(e, "%s It was an image before.", e.getMessage());
     }
   }
 
   @Override
-  public String name(int image) {
-    return samples.isEmpty() ? String.valueOf(image) : samples.get(image).file.name();
+  public String name(int sample) {
+    return samples.isEmpty() ? String.valueOf(sample) : samples.get(sample).file.name();
   }
 
   @Override
-  public void copy(int image, float[] target, int offset) {
-    pixels.copy(image, target, offset);
+  public void copy(int sample, float[] target, int offset) {
+    values.copy(sample, target, offset);
   }
 }

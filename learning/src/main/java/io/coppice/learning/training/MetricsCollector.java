@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.OptionalDouble;
 
 /** Collects the answers to a data set, sample by sample. */
-interface AnswerSheet {
+interface MetricsCollector {
 
   /**
    * Takes the answer to the next sample.
@@ -17,17 +17,17 @@ interface AnswerSheet {
    */
   void add(float[] outputs, int offset, float wanted);
 
-  Answers answers();
+  Metrics metrics();
 
   /** A sheet for a network with so many outputs. */
-  static AnswerSheet of(Dataset data, int outputs) {
+  static MetricsCollector of(Dataset data, int outputs) {
     return data.target()
-        .<AnswerSheet>map(Numbers::new)
+        .<MetricsCollector>map(Numbers::new)
         .orElseGet(() -> new Classes(outputs, data.size()));
   }
 
   /** Counts right and wrong answers. */
-  final class Classes implements AnswerSheet {
+  final class Classes implements MetricsCollector {
     private final int[] samples;
     private final int[] predicted;
     private final int[] correct;
@@ -63,8 +63,8 @@ interface AnswerSheet {
     }
 
     @Override
-    public ClassAnswers answers() {
-      return new ClassAnswers(list(samples), list(predicted), list(correct), auc());
+    public ClassMetrics metrics() {
+      return new ClassMetrics(list(samples), list(predicted), list(correct), auc());
     }
 
     private static List<Integer> list(int[] counts) {
@@ -92,7 +92,7 @@ interface AnswerSheet {
   }
 
   /** Adds up errors. */
-  final class Numbers implements AnswerSheet {
+  final class Numbers implements MetricsCollector {
     private final double deviation;
     private final double[] sums = new double[5];
     private int size;
@@ -114,8 +114,8 @@ interface AnswerSheet {
     }
 
     @Override
-    public NumberAnswers answers() {
-      return new NumberAnswers(
+    public NumberMetrics metrics() {
+      return new NumberMetrics(
           sums[0] / size, sums[1] / size, sums[2] / size, sums[3] / size, sums[4] / size);
     }
   }

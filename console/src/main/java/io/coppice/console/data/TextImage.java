@@ -4,12 +4,12 @@ import io.coppice.learning.data.Dataset;
 import java.io.PrintWriter;
 
 /** Draws an image in a terminal, from dark to bright. Each character shows two rows of pixels. */
-final class TextPicture {
+final class TextImage {
 
   private static final String SHADES = " .:-=+*#%@";
   private static final int COLUMNS = 32;
 
-  private TextPicture() {}
+  private TextImage() {}
 
   static void print(Dataset data, int image, PrintWriter out) {
     float[] pixels = new float[data.imageSize()];

@@ -19,10 +19,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Finds pictures that have a folder for each class. Archives and people put more folders around
+ * Finds images that have a folder for each class. Archives and people put more folders around
  * these, and systems add files of their own.
  */
-final class PictureFolders {
+final class ImageFolders {
 
   /** What systems add without being asked. */
   private static final String CLUTTER =
@@ -36,11 +36,11 @@ final class PictureFolders {
   private static final String PIECE =
       "(?i)(.*[-_ ])?(images?|imgs?|pictures?|photos?|part|batch|chunk)[-_ ]?\\d+";
 
-  /** Each pixel of such a picture has a class. */
+  /** Each pixel of such an image has a class. */
   private static final String MASKS =
       "(?i)(.*[-_ ])?(masks?|annotations?|segmentations?|ground.?truth)";
 
-  /** What the name of a mask adds to that of its picture. */
+  /** What the name of a mask adds to that of its image. */
   private static final Pattern MASK =
       Pattern.compile(
           "(?i)^(mask|seg|gt)[-_ ]|[-_ .]?(masks?|seg|segmentation|annotation|label|gt)(_?\\d)?$");
@@ -48,13 +48,13 @@ final class PictureFolders {
   /**
    * A folder.
    *
-   * @param pictures directly in it
-   * @param folders those that hold pictures at any depth
-   * @param empty folders without pictures, and links to folders that were found before
-   * @param others files that are no pictures
+   * @param images directly in it
+   * @param folders those that hold images at any depth
+   * @param empty folders without images, and links to folders that were found before
+   * @param others files that are no images
    */
   private record Folder(
-      Path path, List<Path> pictures, List<Folder> folders, List<Path> empty, List<Path> others) {
+      Path path, List<Path> images, List<Folder> folders, List<Path> empty, List<Path> others) {
 
     /**
      * @param seen folders that were found before. Links can form loops, or multiply a few folders
@@ -70,12 +70,12 @@ final class PictureFolders {
         if (isOther || entry.getFileName().toString().matches(CLUTTER)) {
           folder.others.add(entry);
         } else if (!isFolder) {
-          (file(entry, entry.toString()).isPicture() ? folder.pictures : folder.others).add(entry);
+          (file(entry, entry.toString()).isImage() ? folder.images : folder.others).add(entry);
         } else {
           Optional<Folder> inner =
               seen.add(real(entry)) ? Optional.of(scan(entry, seen)) : Optional.empty();
           inner
-              .filter(Folder::hasPictures)
+              .filter(Folder::hasImages)
               .ifPresentOrElse(folder.folders::add, () -> folder.empty.add(entry));
         }
       }
@@ -90,8 +90,8 @@ final class PictureFolders {
       }
     }
 
-    boolean hasPictures() {
-      return !pictures.isEmpty() || !folders.isEmpty();
+    boolean hasImages() {
+      return !images.isEmpty() || !folders.isEmpty();
     }
 
     /** In one line. */
@@ -102,11 +102,11 @@ final class PictureFolders {
     /** Follows single folders downwards, but not into the folder of a class. */
     Folder inmost() {
       boolean isWrapper =
-          pictures.isEmpty() && folders.size() == 1 && !folders.getFirst().folders.isEmpty();
+          images.isEmpty() && folders.size() == 1 && !folders.getFirst().folders.isEmpty();
       return isWrapper ? folders.getFirst().inmost() : this;
     }
 
-    /** One folder for each class; none if all pictures are in one folder. */
+    /** One folder for each class; none if all images are in one folder. */
     List<Folder> classes() {
       boolean isOther =
           folders.size() == 1
@@ -127,24 +127,24 @@ final class PictureFolders {
       return !DataSource.named(List.of(path), words).isEmpty();
     }
 
-    /** The pictures in it, and in all folders in it. */
-    Stream<Path> allPictures() {
-      return all(Folder::pictures);
+    /** The images in it, and in all folders in it. */
+    Stream<Path> allImages() {
+      return all(Folder::images);
     }
 
-    /** The pictures of a class that are named after another one, and marked as its mask. */
+    /** The images of a class that are named after another one, and marked as its mask. */
     Set<Path> masks() {
       Map<Boolean, List<Path>> marked =
-          allPictures().collect(Collectors.partitioningBy(this::isMarked));
+          allImages().collect(Collectors.partitioningBy(this::isMarked));
       Set<String> stems = marked.get(false).stream().map(Folder::stem).collect(Collectors.toSet());
       return marked.get(true).stream()
           .filter(mask -> stems.contains(MASK.matcher(stem(mask)).replaceFirst("")))
           .collect(Collectors.toSet());
     }
 
-    private boolean isMarked(Path picture) {
-      return MASK.matcher(stem(picture)).find()
-          || path.relativize(picture.getParent()).toString().matches(MASKS);
+    private boolean isMarked(Path image) {
+      return MASK.matcher(stem(image)).find()
+          || path.relativize(image.getParent()).toString().matches(MASKS);
     }
 
     static String stem(Path file) {
@@ -166,7 +166,7 @@ final class PictureFolders {
   /** Folders for training and tests; none if the data is not divided. */
   private final List<Folder> parts;
 
-  private PictureFolders(Folder root) {
+  private ImageFolders(Folder root) {
     this.root = root;
     this.inmost = root.inmost();
     this.parts =
@@ -176,30 +176,29 @@ final class PictureFolders {
             .toList();
   }
 
-  static PictureFolders in(Path directory) {
-    return new PictureFolders(
-        Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory)))));
+  static ImageFolders in(Path directory) {
+    return new ImageFolders(Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory)))));
   }
 
-  static PictureFile file(Path path, String name) {
-    return new PictureFile(name, () -> Files.newInputStream(path));
+  static ImageFile file(Path path, String name) {
+    return new ImageFile(name, () -> Files.newInputStream(path));
   }
 
-  boolean havePictures() {
-    return root.hasPictures();
+  boolean haveImages() {
+    return root.hasImages();
   }
 
-  /** Whether there are several classes, not just some pictures beside other data. */
+  /** Whether there are several classes, not just some images beside other data. */
   boolean haveClasses() {
     return !parts.isEmpty() || inmost.classes().size() > 1;
   }
 
-  /** The pictures with their classes. If all are in one folder, they can only be predicted. */
+  /** The images with their classes. If all are in one folder, they can only be predicted. */
   DataSource source() {
     if (parts.isEmpty() && inmost.classes().isEmpty()) {
-      List<Pictures.Sample> all = inmost.allPictures().map(path -> sample(path, "", 0)).toList();
+      List<Images.Sample> all = inmost.allImages().map(path -> sample(path, "", 0)).toList();
       return DataSource.unlabelled(
-          layout(inmost), () -> Pictures.read(all, Optional.empty(), List.of()));
+          layout(inmost), () -> Images.read(all, Optional.empty(), List.of()));
     }
     List<Folder> train = parts.stream().filter(part -> part.isNamed(DataSource.TRAIN)).toList();
     List<Path> named = DataSource.forTests(parts.stream().map(Folder::path).toList());
@@ -214,7 +213,7 @@ final class PictureFolders {
 
   /** Reads parts that have a folder for each class. */
   private Dataset read(List<Folder> parts) {
-    List<Pictures.Sample> samples = new ArrayList<>();
+    List<Images.Sample> samples = new ArrayList<>();
     Set<Path> masks = new TreeSet<>();
     for (Folder part : parts) {
       List<Folder> classes = part.inmost().classes();
@@ -223,7 +222,7 @@ final class PictureFolders {
       for (Folder folder : classes) {
         masks.addAll(folder.masks());
         folder
-            .allPictures()
+            .allImages()
             .filter(path -> !masks.contains(path))
             .forEach(path -> samples.add(sample(path, folder.name(), samples.size())));
       }
@@ -231,20 +230,19 @@ final class PictureFolders {
     Notes notes = new Notes();
     leftOut("mask%s", List.copyOf(masks), notes);
     // A class that is a person must not stay together.
-    boolean arePeople =
-        People.inPaths(samples.stream().map(Pictures.Sample::className)).gaps() == 0;
+    boolean arePeople = People.inPaths(samples.stream().map(Images.Sample::className)).gaps() == 0;
     Column names = People.inPaths(samples.stream().map(sample -> sample.file().name()));
-    return Pictures.read(samples, Optional.empty(), arePeople ? List.of() : List.of(names))
+    return Images.read(samples, Optional.empty(), arePeople ? List.of() : List.of(names))
         .noting(notes.list());
   }
 
-  private Pictures.Sample sample(Path path, String className, int row) {
-    return new Pictures.Sample(file(path, relative(path)), className, path.getParent() + ": ", row);
+  private Images.Sample sample(Path path, String className, int row) {
+    return new Images.Sample(file(path, relative(path)), className, path.getParent() + ": ", row);
   }
 
-  /** All pictures, in whatever folder they are. */
-  List<Path> pictures() {
-    return root.allPictures().toList();
+  /** All images, in whatever folder they are. */
+  List<Path> images() {
+    return root.allImages().toList();
   }
 
   String relative(Path path) {
@@ -253,7 +251,7 @@ final class PictureFolders {
 
   /** Shows the right layout. */
   private static String layout(Folder folder) {
-    if (folder.pictures.isEmpty()) {
+    if (folder.images.isEmpty()) {
       return layout(
           folder.folders.stream()
               .filter(part -> part.isNamed(DataSource.TRAIN))
@@ -261,17 +259,17 @@ final class PictureFolders {
               .orElse(folder.folders.getFirst()));
     }
     return format(
-        "%s has all its %,d pictures in one folder; make a folder for each class, as in %s.",
+        "%s has all its %,d images in one folder; make a folder for each class, as in %s.",
         folder.path,
-        folder.pictures.size(),
-        folder.path.resolve("CLASS").resolve(folder.pictures.getFirst().getFileName()));
+        folder.images.size(),
+        folder.path.resolve("CLASS").resolve(folder.images.getFirst().getFileName()));
   }
 
   private static void checkAreClasses(Folder part, List<Folder> classes) {
     if (classes.stream().anyMatch(folder -> folder.name().matches(NO_CLASS))
         && classes.stream().anyMatch(folder -> folder.name().matches(MASKS))) {
       throw new DataFormatException(
-          "%s has pictures and masks, so each pixel has a class; Coppice needs a folder for each"
+          "%s has images and masks, so each pixel has a class; Coppice needs a folder for each"
               + " class.",
           part.path);
     }
@@ -282,14 +280,14 @@ final class PictureFolders {
     Map<String, Folder> seen = new HashMap<>();
     for (Folder folder : classes) {
       boolean hasMasks = folder.folders.stream().anyMatch(inner -> inner.name().matches(MASKS));
-      if ((folder.folders.size() > 1 || !folder.pictures.isEmpty())
+      if ((folder.folders.size() > 1 || !folder.images.isEmpty())
           && (!hasMasks || folder.masks().isEmpty())) {
         for (Folder inner : folder.folders) {
           Folder other = seen.putIfAbsent(inner.name(), folder);
           if (other != null) {
             throw new DataFormatException(
                 "%s and %s both have a folder %s, so the classes could be either; put all"
-                    + " pictures of a class into one folder.",
+                    + " images of a class into one folder.",
                 other.path, folder.path, inner.name());
           }
         }
@@ -297,7 +295,7 @@ final class PictureFolders {
     }
   }
 
-  /** What is left out, apart from broken pictures. */
+  /** What is left out, apart from broken images. */
   private List<String> notes(List<Folder> used) {
     Notes notes = new Notes();
     for (Folder folder : used.equals(List.of(inmost)) ? List.<Folder>of() : inmost.folders) {
@@ -308,11 +306,11 @@ final class PictureFolders {
     List<Path> homeless =
         Stream.concat(Stream.of(inmost), used.stream().map(Folder::inmost))
             .distinct()
-            .flatMap(folder -> folder.pictures.stream())
+            .flatMap(folder -> folder.images.stream())
             .toList();
-    leftOut("picture%s beside the folders of the classes", homeless, notes);
-    leftOut("file%s without a picture", root.all(Folder::others).toList(), notes);
-    leftOut("folder%s without further pictures", root.all(Folder::empty).toList(), notes);
+    leftOut("image%s beside the folders of the classes", homeless, notes);
+    leftOut("file%s without an image", root.all(Folder::others).toList(), notes);
+    leftOut("folder%s without further images", root.all(Folder::empty).toList(), notes);
     return notes.list();
   }
 

@@ -1,47 +1,47 @@
 package io.coppice.learning.data;
 
-import io.coppice.learning.data.PictureFile.UnusableException;
+import io.coppice.learning.data.ImageFile.UnusableException;
 import io.coppice.learning.nn.Shape;
 import java.io.ByteArrayInputStream;
 
 /**
- * Turns single pictures into inputs of a trained network, as {@link Datasets} does with whole data
+ * Turns single images into inputs of a trained network, as {@link Datasets} does with whole data
  * sets.
  *
  * @param shape of the network's input
- * @param fit what happens to pictures with other proportions
+ * @param fit what happens to images with other proportions
  * @param scaling of the pixels, by channel
  */
-public record PictureInput(Shape shape, PictureFit fit, PixelScaling scaling) {
+public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
 
   /**
-   * @throws DataFormatException if the network does not take pictures
+   * @throws DataFormatException if the network does not take images
    */
-  public PictureInput {
+  public ImageInput {
     if (shape.height() < 2 || (shape.channels() != 1 && shape.channels() != 3)) {
       throw new DataFormatException(
-          "The model takes %d x %d x %d values (channels, rows, columns), not pictures.",
+          "The model takes %d x %d x %d values (channels, rows, columns), not images.",
           shape.channels(), shape.height(), shape.width());
     }
     if (!scaling.means().stream().allMatch(mean -> mean >= 0 && mean <= 1)) {
       throw new DataFormatException(
-          "The model was trained on numbers with the means %s, not on pictures, whose pixels are"
+          "The model was trained on numbers with the means %s, not on images, whose pixels are"
               + " from 0 to 1.",
           scaling.means());
     }
   }
 
   /**
-   * Decodes a picture.
+   * Decodes an image.
    *
    * @param name for messages
    * @param file JPEG, PNG, WebP, GIF, BMP or TIFF
    * @return the network's input, in the order channel, row, column
-   * @throws DataFormatException if it is not a picture, or damaged
+   * @throws DataFormatException if it is not an image, or damaged
    */
   public float[] read(String name, byte[] file) {
     try {
-      Picture decoded = new PictureFile(name, () -> new ByteArrayInputStream(file)).decode();
+      Image decoded = new ImageFile(name, () -> new ByteArrayInputStream(file)).decode();
       byte[] pixels =
           fit.apply(decoded, shape.height(), shape.width()).in(shape.channels()).pixels();
       float[] values = new float[pixels.length];

@@ -1,0 +1,72 @@
+package io.coppice.learning.data;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** Images that a table holds, or whose files it names. Another column has their classes. */
+final class ImageTable {
+
+  private ImageTable() {}
+
+  /** Finds the images of a table in folders beside it, if one of its columns names them. */
+  static void find(Table table, ImageFolders folders) {
+    Map<String, Path> known = byName(folders);
+    for (Column column : table.columns()) {
+      if (2 * column.dictionary().stream().filter(known::containsKey).count() > column.size()) {
+        attach(table, column, known);
+        return;
+      }
+    }
+  }
+
+  private static void attach(Table table, Column names, Map<String, Path> known) {
+    List<String> missing = new ArrayList<>();
+    for (int row = 0; row < table.rows(); row++) {
+      String name = names.text(row);
+      Path file = known.get(name);
+      table.images().add(file == null ? null : ImageFolders.file(file, name));
+      if (file == null) {
+        missing.add(name);
+      }
+    }
+    String note = "Left out: %,d of %,d rows, because there are no images %s.";
+    table
+        .notes()
+        .addIf(!missing.isEmpty(), note, missing.size(), table.rows(), DataSpec.listed(missing));
+    table.remove(names);
+  }
+
+  /** By name, also without its folder or its ending. */
+  private static Map<String, Path> byName(ImageFolders folders) {
+    Map<String, Path> images = new HashMap<>();
+    for (Path image : folders.images()) {
+      String name = Notation.composed(image.getFileName().toString());
+      images.put(Notation.composed(folders.relative(image)).replace('\\', '/'), image);
+      images.putIfAbsent(name, image);
+      images.putIfAbsent(name.replaceFirst("\\.[^.]+$", ""), image);
+    }
+    return images;
+  }
+
+  /** The images with their classes, as far as these are known. */
+  static Dataset read(Table table) {
+    int[] rows =
+        Arrays.stream(table.allRows()).filter(r -> table.images().get(r) != null).toArray();
+    ClassColumn label = ClassColumn.of(table, Optional.empty());
+    Labels labels = label.labels(table, rows, Optional.of(false));
+    List<Images.Sample> samples = new ArrayList<>();
+    for (int i = 0; i < rows.length; i++) {
+      int row = rows[i];
+      samples.add(
+          new Images.Sample(table.images().get(row), labels.name(i), table.place(row), row));
+    }
+    Dataset images =
+        Images.read(samples, Optional.of(table), table.names(label)).noting(table.notes().list());
+    return labels.problem().isEmpty() ? images : images.withoutClasses(labels.problem());
+  }
+}
