@@ -4,7 +4,7 @@
 #   docker compose up -d
 #   docker compose run --rm coppice run watch        # or http://localhost:8085 in a browser
 #
-# docker/three-brokers.yml and docker/secure.yml extend this file; see docs/operations.md.
+# deploy/docker/three-brokers.yml and deploy/docker/secure.yml extend this file; see docs/operations.md.
 
 name: coppice
 
@@ -107,7 +107,7 @@ services:
     ports: ["127.0.0.1:${COPPICE_KAFKA_PORT:-9092}:9092"]
     volumes:
       - kafka:/var/lib/kafka/data
-      - ./docker/start-broker:/etc/coppice/start-broker:ro
+      - ./deploy/docker/start-broker:/etc/coppice/start-broker:ro
     tmpfs:
       - /tmp:exec,size=64m,mode=1777
       # The image writes its settings here.
@@ -164,7 +164,7 @@ services:
     pull_policy: build
     build:
       context: .
-      dockerfile: docker/Dockerfile
+      dockerfile: deploy/docker/Dockerfile
       args: {WARM_UP: "${COPPICE_WARM_UP:-false}"}
     depends_on: []
     command: [keys, trial, --out, partners, --slots, slots, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
@@ -216,12 +216,12 @@ services:
       <<: *health
       test: [CMD, bash, -c, *answers, "8084", /health]
 
-  # Starts the run of docker/run.yaml, or says that it exists or is finished, and ends.
+  # Starts the run of deploy/docker/run.yaml, or says that it exists or is finished, and ends.
   run:
     <<: *program
     command: [run, start, --file, /etc/coppice/run.yaml, --if-absent]
     environment: *settings
-    volumes: ["./docker/run.yaml:/etc/coppice/run.yaml:ro", "partners:/etc/coppice/partners:ro"]
+    volumes: ["./deploy/docker/run.yaml:/etc/coppice/run.yaml:ro", "partners:/etc/coppice/partners:ro"]
     mem_limit: 384m
 
   # Lets partners elsewhere take part, once 'coppice invite' has invited them: docs/coalitions.md.
@@ -275,8 +275,8 @@ services:
       - --storage.tsdb.retention.size=4GB
     ports: ["127.0.0.1:${COPPICE_PROMETHEUS_PORT:-9090}:9090"]
     volumes:
-      - ./docker/observe/prometheus.yml:/etc/prometheus/prometheus.yml:ro
-      - ./docker/observe/alerts.yml:/etc/prometheus/alerts.yml:ro
+      - ./deploy/docker/observe/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./deploy/docker/observe/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
     mem_limit: 512m
     cpus: 1
@@ -302,8 +302,8 @@ services:
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/coppice-dashboards/coppice.json
     ports: ["127.0.0.1:${COPPICE_GRAFANA_PORT:-3000}:3000"]
     volumes:
-      - ./docker/observe/grafana/provisioning:/etc/grafana/provisioning:ro
-      - ./docker/observe/grafana/dashboards:/var/lib/coppice-dashboards:ro
+      - ./deploy/docker/observe/grafana/provisioning:/etc/grafana/provisioning:ro
+      - ./deploy/docker/observe/grafana/dashboards:/var/lib/coppice-dashboards:ro
       - grafana:/var/lib/grafana
     mem_limit: 512m
     cpus: 1

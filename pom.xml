@@ -25,21 +25,21 @@
 
   <modules>
     <module>schemas</module>
-    <module>learning</module>
-    <module>run</module>
-    <module>embedded</module>
+    <module>core/learning</module>
+    <module>core/run</module>
+    <module>cli/embedded</module>
     <module>aggregator-streams</module>
-    <module>service-common</module>
+    <module>core/service-common</module>
     <module>relay</module>
     <module>pruning-service</module>
     <module>edge-agent</module>
-    <module>audit</module>
+    <module>core/audit</module>
     <module>page</module>
     <module>keeper</module>
-    <module>experiments</module>
-    <module>benchmarks</module>
-    <module>console</module>
-    <module>system-tests</module>
+    <module>cli/experiments</module>
+    <module>tests/benchmarks</module>
+    <module>cli/console</module>
+    <module>tests/system-tests</module>
   </modules>
 
   <properties>
@@ -49,7 +49,7 @@
     <!-- With -Dtest and -am, Maven visits modules that lack the test. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
 
-    <!-- docker/Dockerfile builds without them. -->
+    <!-- deploy/docker/Dockerfile builds without them. -->
     <compiler.checks>-XepDisableAllWarnings</compiler.checks>
 
     <avro.version>1.12.2</avro.version>
@@ -92,7 +92,7 @@
     <!-- Most tests are too short for Java's optimising compiler. Without it, the code cache would shrink to 48 MB. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
     <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic. -->
-    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/console/compiler-directives.json"</test.jvm.arithmetic>
+    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/cli/console/compiler-directives.json"</test.jvm.arithmetic>
   </properties>
 
   <dependencyManagement>
@@ -621,7 +621,7 @@
       </properties>
     </profile>
 
-    <!-- For release/maven: with sources and Javadoc. -->
+    <!-- For deploy/release/maven: with sources and Javadoc. -->
     <profile>
       <id>release</id>
       <build>

@@ -36,13 +36,13 @@ jobs:
         with:
           # Java takes its home from the user's account, not from HOME.
           path: /root/.m2/repository
-          key: maven-${{ hashFiles('pom.xml', '*/pom.xml') }}
+          key: maven-${{ hashFiles('pom.xml', '*/pom.xml', '*/*/pom.xml') }}
           restore-keys: maven-
       - uses: azure/setup-helm@v4
-      - run: release/check
+      - run: deploy/release/check
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: test-reports
-          path: "*/target/surefire-reports"
+          path: "**/target/surefire-reports"

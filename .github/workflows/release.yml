@@ -1,4 +1,4 @@
-# Makes a release of a tag. All work is in the scripts of release/; its README says what they need.
+# Makes a release of a tag. All work is in the scripts of deploy/release/; its README says what they need.
 name: release
 on:
   push:
@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - run: release/check "$GITHUB_REF_NAME"
+      - run: deploy/release/check "$GITHUB_REF_NAME"
 
   tests:
     needs: check
@@ -27,9 +27,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25, check-latest: true}
-      - run: release/archives
-      - run: release/try-archives demo
-      - run: release/try-archives coalition
+      - run: deploy/release/archives
+      - run: deploy/release/try-archives demo
+      - run: deploy/release/try-archives coalition
       - uses: actions/upload-artifact@v4
         with:
           name: release-${{ matrix.machine }}
@@ -43,7 +43,7 @@ jobs:
         with: {fetch-depth: 0}
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
-      - run: release/try-upgrade
+      - run: deploy/release/try-upgrade
 
   # What is published cannot be taken back. So these must build before any of them is pushed.
   packages:
@@ -53,9 +53,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
-      - run: release/python
-      - run: release/maven
-      - run: release/chart
+      - run: deploy/release/python
+      - run: deploy/release/maven
+      - run: deploy/release/chart
       - uses: actions/upload-artifact@v4
         with:
           name: release-chart
@@ -75,8 +75,8 @@ jobs:
           registry: ghcr.io
           username: ${{ github.actor }}
           password: ${{ github.token }}
-      - run: release/images --push
-      - run: release/chart --push
+      - run: deploy/release/images --push
+      - run: deploy/release/chart --push
 
   python:
     needs: images
@@ -84,7 +84,7 @@ jobs:
     environment: release
     steps:
       - uses: actions/checkout@v5
-      - run: release/python --push
+      - run: deploy/release/python --push
         env:
           TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
 
@@ -96,7 +96,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
-      - run: release/maven --push
+      - run: deploy/release/maven --push
         env:
           COPPICE_URL: ${{ github.server_url }}/${{ github.repository }}
           CENTRAL_TOKEN: ${{ secrets.CENTRAL_TOKEN }}
@@ -110,6 +110,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v5
         with: {pattern: release-*, merge-multiple: true, path: target/release}
-      - run: release/github --push
+      - run: deploy/release/github --push
         env:
           GH_TOKEN: ${{ github.token }}

@@ -24,7 +24,7 @@ def root() -> Path:
 @pytest.fixture
 def bundle() -> Path:
     """An open run of an earlier version."""
-    return ROOT / "audit" / "src" / "test" / "resources" / "released" / "0.1.0" / "open"
+    return ROOT / "core" / "audit" / "src" / "test" / "resources" / "released" / "0.1.0" / "open"
 
 
 def read_schema(name: str) -> Schema:

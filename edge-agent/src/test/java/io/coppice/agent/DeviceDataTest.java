@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.user.UserError;
+import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +26,8 @@ class DeviceDataTest {
   /** Part of the shipped digits. */
   private static AgentData read(int part, String... options) {
     List<String> arguments = new ArrayList<>(List.of(options));
-    arguments.addAll(List.of("--data", "../data/mnist", "--partition", "iid"));
+    arguments.addAll(
+        List.of("--data", Repository.file("data/mnist").toString(), "--partition", "iid"));
     if (!arguments.contains("--partition-count")) {
       arguments.addAll(List.of("--partition-count", "60"));
     }

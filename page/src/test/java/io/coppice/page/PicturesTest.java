@@ -10,6 +10,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
+import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.awt.image.DataBuffer;
 import java.awt.image.IndexColorModel;
@@ -42,7 +43,7 @@ class PicturesTest {
 
   static final String LOG = "pictures.log";
 
-  private static final Path IMAGES = Path.of("..", "docs", "images");
+  private static final Path IMAGES = Repository.file("docs/images");
   private static final int FRAMES = 31;
   private static final int MOST_BYTES = 2_000_000;
 
@@ -69,7 +70,7 @@ class PicturesTest {
 
   @Test
   void makesPictures() throws Exception {
-    Path directory = Path.of("..").resolve(System.getProperty(LOG));
+    Path directory = Repository.file(System.getProperty(LOG));
     Files.createDirectories(IMAGES);
     try (TestBrowser chromium = new TestBrowser();
         EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);

@@ -10,8 +10,7 @@ import java.util.zip.GZIPInputStream;
 /** The first images of the MNIST subset that comes with Coppice. */
 public final class SmallMnist {
 
-  private static final Path MNIST =
-      Path.of(System.getProperty("basedir", "")).resolve("../data/mnist");
+  private static final Path MNIST = Repository.file("data/mnist");
   private static final int PIXELS = 28 * 28;
 
   private SmallMnist() {}

@@ -1,0 +1,239 @@
+package io.coppice.console;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import io.coppice.learning.training.LocalUpdate;
+import io.coppice.testing.Repository;
+import io.coppice.testing.Tools;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Phaser;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The scripts that find, download and start Java. Their clone asks for a JDK 99, which no machine
+ * has. A local server offers one whose {@code java} prints its arguments.
+ */
+class LauncherTest {
+
+  private static final String AGREE = "COPPICE_DOWNLOAD_JDK=yes ";
+
+  @TempDir private Path directory;
+  private Path clone;
+  private byte[] jdk;
+  private HttpServer server;
+  private final List<String> requests = new CopyOnWriteArrayList<>();
+  private volatile int missingBytes;
+
+  /** The server answers when this many requests are open. */
+  private final Phaser together = new Phaser(1);
+
+  private record Result(int exitCode, String output) {}
+
+  @BeforeEach
+  void open() throws Exception {
+    directory = directory.toRealPath();
+    server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
+    server.createContext("/", this::serve);
+    server.start();
+
+    clone = directory.resolve("my clone");
+    for (String file :
+        List.of(
+            "coppice",
+            "mvnw",
+            ".mvn/find-jdk.sh",
+            ".mvn/download-jdk",
+            ".mvn/wrapper/maven-wrapper.properties")) {
+      Files.createDirectories(clone.resolve(file).getParent());
+      Files.copy(Repository.file(file), clone.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
+    }
+    write(clone.resolve("pom.xml"), "  <version>1.0</version>\n");
+    write(clone.resolve("cli/console/target/coppice-console-1.0.jar"), "");
+    write(clone.resolve("cli/console/target/lib/library.jar"), "");
+
+    write(directory.resolve("jdk/release"), "JAVA_VERSION=\"99.0.1\"\n");
+    write(directory.resolve("jdk/bin/javac"), "");
+    write(directory.resolve("jdk/bin/java"), "#!/bin/sh\nprintf '%s\\n' \"$0\" \"$@\"\n");
+    run("chmod +x jdk/bin/* && tar -czf jdk.tar.gz jdk");
+    jdk = Files.readAllBytes(directory.resolve("jdk.tar.gz"));
+    String sum = HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(jdk));
+    write(
+        clone.resolve(".mvn/jdk.txt"),
+        Files.readString(Repository.file(".mvn/jdk.txt"))
+            .replaceAll("(?m)^version .*", "version 99.0.1+7")
+            .replaceAll("[0-9a-f]{64}", sum));
+  }
+
+  @AfterEach
+  void close() {
+    together.forceTermination();
+    server.stop(0);
+  }
+
+  private void serve(HttpExchange request) throws IOException {
+    String path = request.getRequestURI().getPath();
+    requests.add(path);
+    together.arriveAndAwaitAdvance();
+    try (request) {
+      if (path.matches("/OpenJDK99U-jdk_(x64|aarch64)_(linux|mac)_hotspot_99.0.1_7.tar.gz")) {
+        request.sendResponseHeaders(200, jdk.length);
+        request.getResponseBody().write(jdk, 0, jdk.length - missingBytes);
+        request.getResponseBody().flush();
+      } else {
+        request.sendResponseHeaders(404, -1);
+      }
+    }
+  }
+
+  private static void write(Path file, String text) throws IOException {
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, text);
+  }
+
+  private Process start(String command) throws IOException {
+    ProcessBuilder shell = new ProcessBuilder("sh", "-c", command);
+    String address = "http://127.0.0.1:" + server.getAddress().getPort();
+    shell.environment().clear();
+    shell
+        .environment()
+        .putAll(
+            Map.of(
+                "PATH",
+                System.getenv("PATH"),
+                "HOME",
+                directory + "/home",
+                "COPPICE_JDK_MIRROR",
+                address,
+                "MVNW_REPOURL",
+                address));
+    Process process = shell.directory(directory.toFile()).redirectErrorStream(true).start();
+    process.getOutputStream().close();
+    return process;
+  }
+
+  private static Result await(Process process) throws Exception {
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    return new Result(process.waitFor(), output);
+  }
+
+  private Result run(String command) throws Exception {
+    return await(start(command));
+  }
+
+  private void assertRuns(Result result) throws IOException {
+    assertThat(result.exitCode).as(result.output).isZero();
+    assertThat(result.output).contains(clone + "/.mvn/jdk/99.0.1+7/bin/java", "console.Coppice");
+    try (Stream<Path> files = Files.walk(clone.resolve(".mvn/jdk"))) {
+      assertThat(files.map(file -> file.getFileName().toString()))
+          .containsExactlyInAnyOrder("jdk", "99.0.1+7", "release", "bin", "java", "javac");
+    }
+  }
+
+  private void assertFails(String command, String reason) throws Exception {
+    Result result = run(command);
+    assertThat(result.exitCode).as(result.output).isOne();
+    assertThat(result.output.lines().toList().getLast()).contains(reason);
+    assertThat(clone.resolve(".mvn/jdk")).isEmptyDirectory();
+  }
+
+  /** After a rename, the launcher would silently stop writing its archive of classes. */
+  @Test
+  void looksForTheClassOfATrainedUpdate() {
+    assertThat(Repository.file("coppice"))
+        .content()
+        .contains("grep " + LocalUpdate.class.getName().replace('.', '/') + " ");
+  }
+
+  @Test
+  void downloadsOnceAndOnlyWithConsent() throws Exception {
+    for (String script : List.of("coppice", "mvnw")) {
+      Result result = run("echo yes | 'my clone/" + script + "'");
+      assertThat(result.exitCode).isOne();
+      assertThat(result.output).hasLineCount(1).contains("JDK 99", "set " + AGREE);
+    }
+    assertThat(requests).isEmpty();
+
+    run(AGREE + "'my clone/mvnw'");
+    assertThat(requests).hasSize(2).last().asString().contains("apache-maven");
+    assertRuns(run("'my clone/coppice'"));
+    assertThat(requests).hasSize(2);
+  }
+
+  @Test
+  void asksInATerminal() throws Exception {
+    Tools.need(run("script --version").output.contains("util-linux"), "script of util-linux");
+    String terminal = " | script -qec \"'my clone/coppice'\" /dev/null";
+    assertThat(run("echo" + terminal).output).contains("Download Eclipse Temurin 99.0.1+7");
+    assertThat(requests).isEmpty();
+    assertRuns(run("echo y" + terminal));
+  }
+
+  @Test
+  void failedDownloadsLeaveNothing() throws Exception {
+    String command = AGREE + "'my clone/coppice'";
+    assertFails("COPPICE_JDK_MIRROR=$COPPICE_JDK_MIRROR/none " + command, "failed: try again");
+    missingBytes = 10;
+    assertFails(command, "failed: try again");
+    missingBytes = 0;
+    jdk[4] ^= 1; // the time in gzip's header, so it could still be unpacked
+    assertFails(command, "has the SHA-256");
+    jdk[4] ^= 1;
+    assertRuns(run(command));
+  }
+
+  @Test
+  void twoDownloadsAtOnceLeaveOneJdk() throws Exception {
+    together.register();
+    Process first = start(AGREE + "'my clone/coppice'");
+    Process second = start(AGREE + "'my clone/coppice'");
+    for (Result result : List.of(await(first), await(second))) {
+      assertRuns(result);
+    }
+    assertThat(requests).hasSize(2);
+  }
+
+  @Test
+  void archiveRunsThroughLinksAndWithoutItsOwnCache() throws Exception {
+    run(
+        """
+        mkdir -p 'my programs/coppice-1.0' bin links
+        cp 'my clone/coppice' 'my programs/coppice-1.0'
+        mv jdk 'my programs/coppice-1.0/jre'
+        ln -s '../my programs/coppice-1.0/coppice' links/fl
+        ln -s "$PWD/links/fl" bin/coppice
+        """);
+    Path home = directory.resolve("my programs/coppice-1.0");
+    String cache = "-Dorg.bytedeco.javacpp.cachedir=";
+    assertThat(run("links/fl data 'a b'").output.lines())
+        .contains(home + "/jre/bin/java", "-Dcoppice.home=" + home, cache + home + "/cache/native")
+        .contains("-Dcoppice.command=links/fl")
+        .endsWith("data", "a b");
+
+    // Root can write anywhere, but it cannot make a directory where a file is.
+    Files.delete(home.resolve("cache"));
+    write(home.resolve("cache"), "");
+    assertThat(run("PATH=$PWD/bin:$PATH coppice").output.lines())
+        .contains("-Dcoppice.command=coppice")
+        .contains(cache + directory + "/home/.cache/coppice-1.0/native");
+    assertThat(requests).isEmpty();
+  }
+}

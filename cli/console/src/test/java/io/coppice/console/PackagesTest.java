@@ -1,0 +1,37 @@
+package io.coppice.console;
+
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.core.importer.ImportOption;
+import io.coppice.run.RunDefinition;
+import io.coppice.testing.Repository;
+import java.nio.file.Files;
+import org.junit.jupiter.api.Test;
+
+/** The console uses all modules of the product, so this test sees them all. */
+class PackagesTest {
+
+  @Test
+  void packagesFormNoCycle() {
+    var product =
+        new ClassFileImporter()
+            .withImportOption(new ImportOption.DoNotIncludeTests())
+            .withImportOption(location -> !location.contains("-tests.jar"))
+            .importPackages("io.coppice");
+    assertThat(product.contain(RunDefinition.class)).as("other modules are read").isTrue();
+    slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(product);
+  }
+
+  @Test
+  void everyPackageSaysWhatItIsFor() {
+    assertThat(
+            Repository.files()
+                .filter(file -> file.toString().matches(".*/src/main/java/.*\\.java"))
+                .map(file -> file.resolveSibling("package-info.java"))
+                .distinct())
+        .isNotEmpty()
+        .allMatch(Files::exists);
+  }
+}

@@ -1,0 +1,156 @@
+package io.coppice.learning.export;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Split;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.export.SavedModel.Answer;
+import io.coppice.learning.model.RandomMask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.InitialParameters;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.training.Predictor;
+import io.coppice.testing.Repository;
+import java.awt.image.BufferedImage;
+import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Other programs use a model file, without Kafka. */
+class SavedModelTest {
+
+  private static final Architecture COLOURED = new Architecture("lenet5", 3, 32, 32, 3);
+
+  @TempDir private Path directory;
+  private Path file;
+
+  private static TrainedModel model(DataSpec data) {
+    return new TrainedModel(
+        "any",
+        0,
+        0,
+        COLOURED,
+        Loss.SOFTMAX_CROSS_ENTROPY,
+        data,
+        RandomMask.of(COLOURED.layout(), 0.3, 5),
+        InitialParameters.of(COLOURED, 4),
+        "");
+  }
+
+  @BeforeEach
+  void write() throws IOException {
+    file = directory.resolve("model.onnx");
+    DataSpec animals = DataSpec.ofClasses(List.of("cat", "dog", "hen"));
+    OnnxFile.write(model(animals), "test", file);
+  }
+
+  /** An image with other proportions than the network takes. */
+  private static byte[] image(int seed) throws IOException {
+    BufferedImage image = new BufferedImage(60, 40, BufferedImage.TYPE_INT_RGB);
+    for (int i = 0; i < 60 * 40; i++) {
+      image.setRGB(i % 60, i / 60, (i % 60 / 9 * 40 + i / 60 * seed) * 0x10305);
+    }
+    ByteArrayOutputStream png = new ByteArrayOutputStream();
+    ImageIO.write(image, "png", png);
+    return png.toByteArray();
+  }
+
+  @Test
+  void answersLikeTheModelOnADataSet() throws IOException {
+    for (String name : List.of("cat", "dog", "hen")) {
+      Files.createDirectories(directory.resolve("data").resolve(name));
+      Files.write(directory.resolve("data").resolve(name).resolve("1.png"), image(name.hashCode()));
+    }
+    TrainedModel read = OnnxFile.read(file);
+    Dataset data =
+        Datasets.open(directory.resolve("data"), Split.TEST)
+            .fit(read.data(), COLOURED.stack().input());
+    try (SavedModel saved = SavedModel.open(file);
+        Predictor predictor =
+            new Predictor(
+                COLOURED, read.loss(), read.parameters(), read.mask(), 3, KernelPolicy.USUAL)) {
+      predictor.read(data, 0, 3);
+      predictor.compute();
+      for (int i = 0; i < data.size(); i++) {
+        Answer answer = saved.predict(image(data.className(i).hashCode()));
+        int predicted = predictor.predicted(i);
+        assertThat(answer.name()).isEqualTo(read.data().classes().get(predicted));
+        assertThat(answer.probability().orElseThrow())
+            .isCloseTo(predictor.probability(i, predicted), within(1e-6));
+      }
+    }
+  }
+
+  @Test
+  void refusesWhatIsNotAnImage() {
+    try (SavedModel saved = SavedModel.open(file)) {
+      assertThatThrownBy(() -> saved.predict("hello".getBytes(StandardCharsets.UTF_8)))
+          .isInstanceOf(DataFormatException.class)
+          .hasMessage("This file is no image.");
+    }
+    List<Double> loud = List.of(33.0, 33.0, 33.0);
+    DataSpec signals = DataSpec.numbered(3).scaledBy(new PixelScaling(loud, loud));
+    assertThatThrownBy(() -> new SavedModel(model(signals), KernelPolicy.USUAL))
+        .isInstanceOf(DataFormatException.class)
+        .hasMessageContaining("with the means [33.0, 33.0, 33.0], not on images");
+  }
+
+  /** The class path has no Kafka. */
+  @Test
+  void theExampleServesImages() throws Exception {
+    Path example = Repository.file("examples/service/ImageService.java");
+    Process service =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "--add-modules",
+                "jdk.incubator.vector",
+                "-cp",
+                System.getProperty("java.class.path"),
+                example.toString(),
+                file.toString(),
+                "0")
+            .redirectError(directory.resolve("errors").toFile())
+            .start();
+    try (BufferedReader out = service.inputReader();
+        HttpClient client = HttpClient.newHttpClient()) {
+      String line =
+          out.lines()
+              .filter(said -> said.startsWith("Send "))
+              .findFirst()
+              .orElseThrow(() -> new AssertionError("See " + directory.resolve("errors")));
+      URI address = URI.create(line.substring(line.indexOf("http")));
+      assertThat(post(client, address, image(1)).body())
+          .matches("(cat|dog|hen) [01][.][0-9E-]+\\n");
+      assertThat(post(client, address, new byte[3]).statusCode()).isEqualTo(400);
+    } finally {
+      service.destroy();
+    }
+  }
+
+  private static HttpResponse<String> post(HttpClient client, URI address, byte[] image)
+      throws Exception {
+    return client.send(
+        HttpRequest.newBuilder(address).POST(HttpRequest.BodyPublishers.ofByteArray(image)).build(),
+        HttpResponse.BodyHandlers.ofString());
+  }
+}

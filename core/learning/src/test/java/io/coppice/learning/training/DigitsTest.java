@@ -1,0 +1,49 @@
+package io.coppice.learning.training;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Datasets;
+import io.coppice.learning.data.Split;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.InitialParameters;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.pruning.MagnitudePruning;
+import io.coppice.testing.Repository;
+import java.nio.file.Path;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Trains on the handwritten digits that come with Coppice. */
+class DigitsTest {
+
+  private static final Path DIGITS = Repository.file("data/mnist");
+  private static final int BATCH = 20;
+  private static final int STEPS = 5;
+
+  @ParameterizedTest
+  @CsvSource({"SOFTMAX_CROSS_ENTROPY, 0.25", "BCE_WITH_LOGITS, 1"})
+  void prunedNetworkLearnsToReadDigits(Loss loss, double learningRate) {
+    Dataset train = Datasets.open(DIGITS, Split.TRAIN);
+    Dataset test = Datasets.open(DIGITS, Split.TEST);
+    Architecture lenet = new Architecture("lenet5", 1, 28, 28, 10);
+    float[] model = InitialParameters.of(lenet, 1);
+    Mask mask = MagnitudePruning.toDensity(lenet.layout(), model, 0.3);
+    BatchSequence batches = new BatchSequence(train.size(), 1, "agent");
+    LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
+    try (Evaluator evaluator = new Evaluator(lenet, loss)) {
+      Evaluation before = evaluator.evaluate(model, mask, test);
+      for (int round = 0; round < 160; round++) {
+        int[] indices = batches.indices(round, STEPS, BATCH);
+        LocalUpdate update = trainer.train(train, indices, STEPS, model, mask, learningRate, null);
+        mask.scatterAdd(update.activeDelta(), model);
+      }
+      Evaluation after = evaluator.evaluate(model, mask, test);
+      assertThat(before.accuracy()).isLessThan(0.3);
+      assertThat(after.accuracy()).isGreaterThan(0.9);
+      assertThat(after.meanLoss()).isLessThan(before.meanLoss() / 3);
+    }
+  }
+}

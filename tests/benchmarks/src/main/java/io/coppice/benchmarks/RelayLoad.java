@@ -1,0 +1,283 @@
+package io.coppice.benchmarks;
+
+import io.coppice.aggregator.AggregatorService;
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.Partners;
+import io.coppice.relay.RelayProgram;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.RelayClient;
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.keys.KeyFile;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import org.apache.kafka.common.utils.Utils;
+import picocli.CommandLine;
+
+/**
+ * What broker and relay need for the agents of a run: {@code tests/benchmarks/run relay 400}. The
+ * agents are light: they read the whole run and send updates of 50 kB, but do not train. Broker and
+ * relay are processes of their own. Each agent is a partner of its own, with connections of its
+ * own.
+ */
+public final class RelayLoad {
+
+  private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
+
+  /** Java compiles what runs often. In early rounds, that takes more time than the work. */
+  private static final int WARM_UP = 20;
+
+  private static final int ROUNDS = 20;
+
+  private static final int AT_A_TIME = 8;
+
+  /** More of Kafka's clients do not fit into one process. */
+  private static final int MOST_DIRECT = 400;
+
+  private final Path directory;
+  private final int agents;
+  private final Log log;
+  private final KeyPair key;
+  private final List<Process> measured = new ArrayList<>();
+  private final List<Thread> threads = new ArrayList<>();
+  private volatile Throwable failure;
+
+  private RelayLoad(Path directory, int agents, ClusterConfig cluster) {
+    this.directory = directory;
+    this.agents = agents;
+    this.log = Log.of(cluster);
+    this.key = KeyFile.create(directory.resolve("key.pem"));
+  }
+
+  /**
+   * @param arguments the number of agents; or {@code broker DIR} or {@code relay ...} in the
+   *     processes that are measured
+   */
+  public static void main(String... arguments) throws Exception {
+    switch (arguments[0]) {
+      case "broker" -> {
+        ClusterConfig cluster = EmbeddedCluster.start(Path.of(arguments[1]), 0, 0, SIZING).config();
+        System.out.println(cluster.bootstrapServers() + " " + cluster.registryUrl());
+      }
+      case "relay" -> new CommandLine(new RelayProgram()).execute(tail(arguments));
+      default -> {
+        System.out.println(
+            "agents  way     part    CPU ms per agent and round  memory MB  s per round");
+        int agents = Integer.parseInt(arguments[0]);
+        if (agents <= MOST_DIRECT) {
+          measure(agents, false);
+        }
+        measure(agents, true);
+        System.exit(0);
+      }
+    }
+  }
+
+  private static String[] tail(String... arguments) {
+    return List.of(arguments).subList(1, arguments.length).toArray(String[]::new);
+  }
+
+  private static void measure(int agents, boolean isRelayed) throws Exception {
+    Path directory = Files.createTempDirectory("coppice-relay-load-");
+    Process broker = start("broker", directory.toString());
+    try {
+      String[] addresses = broker.inputReader().readLine().split(" ");
+      RelayLoad load =
+          new RelayLoad(directory, agents, new ClusterConfig(addresses[0], addresses[1]));
+      load.measured.add(broker);
+      load.measure(isRelayed);
+    } finally {
+      broker.destroyForcibly().waitFor();
+      Utils.delete(directory.toFile());
+    }
+  }
+
+  private static Process start(String... arguments) throws IOException {
+    List<String> command = new ArrayList<>();
+    command.add(ProcessHandle.current().info().command().orElseThrow());
+    command.addAll(
+        List.of(
+            "--enable-native-access=ALL-UNNAMED",
+            "--sun-misc-unsafe-memory-access=allow",
+            "-XX:+UseSerialGC",
+            "-Xmx700m",
+            "-cp",
+            System.getProperty("java.class.path"),
+            RelayLoad.class.getName()));
+    command.addAll(List.of(arguments));
+    ProcessBuilder builder =
+        new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT);
+    if (!arguments[0].equals("broker")) {
+      builder.redirectOutput(ProcessBuilder.Redirect.DISCARD); // nobody reads its log
+    }
+    Process process = builder.start();
+    Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
+    return process;
+  }
+
+  private void measure(boolean isRelayed) throws Exception {
+    // A network of 25,000 parameters, which are two bytes each in an update.
+    RunDefinition run =
+        AggregationBenchmark.define(
+            log,
+            agents,
+            "model.network=logistic",
+            "model.input=[12500, 1, 1]",
+            "model.classes=2",
+            "rounds=" + (WARM_UP + ROUNDS + 1));
+    try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
+        LogReader reader = new LogReader(log.cluster())) {
+
+      List<ClusterConfig> ways =
+          isRelayed ? joinCoalition() : Collections.nCopies(agents, log.cluster());
+      // A few at a time: they share one address, whose logins the relay limits.
+      Semaphore joining = new Semaphore(AT_A_TIME);
+      for (int agent = 0; agent < agents; agent++) {
+        String id = name(agent);
+        ClusterConfig way = ways.get(agent);
+        joining.acquire();
+        threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joining)));
+      }
+      reader.followFromStart(Topic.ROUNDS);
+      awaitRound(reader, log.serdes(), WARM_UP);
+      long begin = System.nanoTime();
+      List<Duration> before = measured.stream().map(RelayLoad::cpuTime).toList();
+      awaitRound(reader, log.serdes(), WARM_UP + ROUNDS);
+      double seconds = (System.nanoTime() - begin) / 1e9 / ROUNDS;
+      for (int p = 0; p < measured.size(); p++) {
+        Duration used = cpuTime(measured.get(p)).minus(before.get(p));
+        System.out.printf(
+            "%6d  %-6s  %-6s  %26.2f  %9d  %11.2f%n",
+            agents,
+            isRelayed ? "relay" : "direct",
+            p == 0 ? "broker" : "relay",
+            used.toNanos() / 1e6 / agents / ROUNDS,
+            mostMegabytes(measured.get(p)),
+            seconds);
+      }
+    } finally {
+      threads.forEach(Thread::interrupt);
+      measured.forEach(Process::destroyForcibly);
+    }
+  }
+
+  private static String name(int agent) {
+    return "agent-" + agent;
+  }
+
+  /** Starts a relay. Returns each agent's way through it. */
+  private List<ClusterConfig> joinCoalition() throws Exception {
+    int port;
+    try (ServerSocket free = new ServerSocket(0)) {
+      port = free.getLocalPort();
+    }
+    Path home = directory.resolve("coalition");
+    measured.add(
+        start(
+            "relay",
+            "--name",
+            "localhost:" + port,
+            "--port",
+            String.valueOf(port),
+            "--dir",
+            home.toString(),
+            "--http-port",
+            "0",
+            "--bootstrap",
+            log.cluster().bootstrapServers(),
+            "--registry",
+            log.cluster().registryUrl()));
+    while (Coalition.find(home).isEmpty()) {
+      Thread.sleep(100);
+    }
+    Coalition coalition = Coalition.in(home);
+    List<ClusterConfig> ways = new ArrayList<>();
+    for (int agent = 0; agent < agents; agent++) {
+      String partner = name(agent);
+      Invitation invitation = coalition.invite(partner);
+      Membership member =
+          new Membership(
+              invitation.address(),
+              partner,
+              directory.resolve("key.pem"),
+              invitation.certificate(),
+              Optional.empty());
+      if (agent == 0) { // waits until the relay listens, which redeeming does not
+        new RelayClient(member).askAsStranger("GET", "/v1/challenge", new byte[0]);
+      }
+      invitation.redeem(member, Partners.agentOf(partner, key));
+      ways.add(member.cluster());
+    }
+    return ways;
+  }
+
+  private void takePart(RunDefinition run, String id, ClusterConfig way, Semaphore joining) {
+    float[] delta = run.initialParameters();
+    LogSerdes serdes = Log.of(way).serdes();
+    try (LogReader reader = new LogReader(way);
+        TransactionalWriter writer = new TransactionalWriter(way, id, run.id())) {
+      reader.followFromStart(Topic.ROUNDS);
+      reader.followFromStart(Topic.MASKS);
+      reader.followFromStart(Topic.AGGREGATES);
+      writer.begin();
+      writer.sendJoin(serdes, id, Signatures.encode(key.getPublic()), _ -> {});
+      writer.commit();
+      joining.release();
+      for (int round = 0; round < run.definition().getRounds(); round++) {
+        awaitRound(reader, serdes, round);
+        writer.begin();
+        AggregationBenchmark.update(run, round, id, delta, key).send(writer, serdes);
+        writer.commit();
+      }
+    } catch (RuntimeException e) {
+      if (!Thread.currentThread().isInterrupted()) {
+        failure = Objects.requireNonNullElse(failure, e);
+        joining.release();
+      }
+    }
+  }
+
+  private void awaitRound(LogReader reader, LogSerdes serdes, int round) {
+    while (failure == null) {
+      if (reader.poll(Duration.ofMillis(200)).stream()
+          .anyMatch(entry -> AggregationBenchmark.opened(entry, serdes) == round)) {
+        return;
+      }
+    }
+    throw new IllegalStateException(failure);
+  }
+
+  private static Duration cpuTime(Process process) {
+    return process.toHandle().info().totalCpuDuration().orElseThrow();
+  }
+
+  /** The most memory that a process has had. Only Linux tells. */
+  private static long mostMegabytes(Process process) throws IOException {
+    Path status = Path.of("/proc", String.valueOf(process.pid()), "status");
+    return Files.exists(status)
+        ? Files.readAllLines(status).stream()
+            .filter(line -> line.startsWith("VmHWM:"))
+            .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) / 1000)
+            .sum()
+        : 0;
+  }
+}
