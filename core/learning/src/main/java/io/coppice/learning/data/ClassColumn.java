@@ -210,7 +210,8 @@ record ClassColumn(Optional<Column> column, String remark) {
   /** The label as a number to predict. Rows without one have no label. */
   private static Labels numbers(Table table, Column column, int[] rows) {
     double[] numbers = column.numbers(rows);
-    if (numbers.length == 0 || numbers.length < CellMarks.NUMBERS * (rows.length - column.gaps())) {
+    if (numbers.length == 0
+        || numbers.length < CellMarks.NUMBERS * (rows.length - column.missing())) {
       return Labels.unknown(
           rows.length,
           format(

@@ -26,7 +26,9 @@ final class Column {
   /** With more different numbers, a column is no category. */
   private static final int MOST_NUMBERS = 10_000;
 
-  /** A value that stands for gaps is this far off, compared to the range of all others. */
+  /**
+   * A value that stands for missing values is this far off, compared to the range of all others.
+   */
   private static final int FAR = 3;
 
   private static final int LEAST_CODES = 3;
@@ -40,7 +42,7 @@ final class Column {
   private final List<String> dictionary = new ArrayList<>(List.of(""));
   private Map<String, Integer> ids = new HashMap<>(Map.of("", EMPTY));
   private int size;
-  private int gaps;
+  private int missing;
   private int limits;
   private boolean hasCodes;
   private final DoubleSummaryStatistics range = new DoubleSummaryStatistics();
@@ -69,7 +71,7 @@ final class Column {
   /**
    * Adds a cell.
    *
-   * @param text without blanks around it; empty for a gap
+   * @param text without blanks around it; empty for a missing value
    * @param number NaN if the text is none
    */
   void add(String text, float number) {
@@ -93,7 +95,7 @@ final class Column {
       range.accept(number);
       limits += Notation.isLimit(text) ? 1 : 0;
     }
-    gaps += text.isEmpty() ? 1 : 0;
+    missing += text.isEmpty() ? 1 : 0;
     hasCodes |= isCode(text);
     size++;
   }
@@ -146,12 +148,12 @@ final class Column {
     return numbers[row];
   }
 
-  /** The numbers in some rows, without gaps. */
+  /** The numbers in some rows, without missing values. */
   double[] numbers(int[] rows) {
     return Arrays.stream(rows).mapToDouble(this::number).filter(x -> !Double.isNaN(x)).toArray();
   }
 
-  /** Whether a cell has a word that means neither a number nor a gap. */
+  /** Whether a cell has a word that means neither a number nor a missing value. */
   boolean isText(int row) {
     return Float.isNaN(numbers[row])
         && hasWords()
@@ -166,8 +168,8 @@ final class Column {
   }
 
   /** Number of cells without a value. */
-  int gaps() {
-    return gaps;
+  int missing() {
+    return missing;
   }
 
   /** Whether there are few enough words to know them. */
@@ -180,7 +182,7 @@ final class Column {
     return words[row];
   }
 
-  /** A cell as text; empty for a gap. */
+  /** A cell as text; empty for a missing value. */
   String text(int row) {
     return dictionary.get(word(row));
   }
@@ -203,7 +205,7 @@ final class Column {
 
   /** Cells with a value. */
   int filled() {
-    return size - gaps;
+    return size - missing;
   }
 
   /** Number of different values. If there are too many to know, all count as different. */
@@ -237,7 +239,7 @@ final class Column {
         && !hasCodes;
   }
 
-  /** How often each word occurs, without gaps. Empty if there are too many words. */
+  /** How often each word occurs, without missing values. Empty if there are too many words. */
   Map<String, Integer> counts() {
     int[] counts = new int[dictionary.size()];
     Arrays.stream(words).limit(size).forEach(word -> counts[word]++);
@@ -253,7 +255,8 @@ final class Column {
   }
 
   /**
-   * How often a value occurs that may stand for gaps, such as -9999; 0 if it is near the others.
+   * How often a value occurs that may stand for missing values, such as -9999; 0 if it is near the
+   * others.
    */
   long countIfFar(double value) {
     DoubleSummaryStatistics others =

@@ -35,7 +35,7 @@ public sealed interface Feature {
    * A column of numbers: one input, {@code (value - mean) / deviation}.
    *
    * @param deviation above 0
-   * @param fill what a gap counts as; empty for the mean
+   * @param fill what a missing value counts as; empty for the mean
    */
   record Number(String name, double mean, double deviation, OptionalDouble fill)
       implements Feature {
@@ -80,20 +80,23 @@ public sealed interface Feature {
       return mean != 0 || deviation != 1;
     }
 
-    /** What a gap counts as. */
+    /** What a missing value counts as. */
     public double filling() {
       return fill.orElse(mean);
     }
 
-    /** The input for a cell; NaN is a gap. Like the exported graph, it computes in float32. */
+    /**
+     * The input for a cell; NaN is a missing value. Like the exported graph, it computes in
+     * float32.
+     */
     float input(float value) {
       return ((Float.isNaN(value) ? (float) filling() : value) - (float) mean) / (float) deviation;
     }
   }
 
   /**
-   * A column of words: one input of 0 or 1 for each value, and one more for gaps and all other
-   * words.
+   * A column of words: one input of 0 or 1 for each value, and one more for missing values and all
+   * other words.
    */
   record Category(String name, List<String> values) implements Feature {
 

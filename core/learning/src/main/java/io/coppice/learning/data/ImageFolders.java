@@ -230,7 +230,8 @@ final class ImageFolders {
     Notes notes = new Notes();
     leftOut("mask%s", List.copyOf(masks), notes);
     // A class that is a person must not stay together.
-    boolean arePeople = People.inPaths(samples.stream().map(Images.Sample::className)).gaps() == 0;
+    boolean arePeople =
+        People.inPaths(samples.stream().map(Images.Sample::className)).missing() == 0;
     Column names = People.inPaths(samples.stream().map(sample -> sample.file().name()));
     return Images.read(samples, Optional.empty(), arePeople ? List.of() : List.of(names))
         .noting(notes.list());

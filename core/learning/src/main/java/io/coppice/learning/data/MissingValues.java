@@ -13,7 +13,7 @@ import java.util.Set;
  */
 record MissingValues(Set<String> words, Set<Float> numbers) {
 
-  /** What tools write. A dash or 'none' may be a class, so they are no gaps. */
+  /** What tools write. A dash or 'none' may be a class, so they are not missing. */
   private static final Set<String> USUAL =
       Set.of("?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!");
 
@@ -23,7 +23,7 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
 
   private static final int LONGEST_USUAL = 7;
 
-  /** Whether a word means a gap where all other cells are numbers. */
+  /** Whether a word means a missing value where all other cells are numbers. */
   static boolean isNoNumber(String text) {
     return text.length() <= LONGEST_USUAL
         && !Character.isDigit(text.charAt(0)) // most cells, and this is quick
@@ -34,10 +34,10 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
   static MissingValues with(List<String> own) {
     Set<String> words = new HashSet<>(USUAL);
     Set<Float> numbers = new HashSet<>();
-    for (String gap : own) {
-      float number = Notation.POINT.number(gap);
+    for (String text : own) {
+      float number = Notation.POINT.number(text);
       if (Float.isNaN(number)) {
-        words.add(gap.strip().toLowerCase(Locale.ROOT));
+        words.add(text.strip().toLowerCase(Locale.ROOT));
       } else {
         numbers.add(number);
       }
@@ -46,7 +46,7 @@ record MissingValues(Set<String> words, Set<Float> numbers) {
   }
 
   /**
-   * Whether a cell is a gap.
+   * Whether a cell is a missing value.
    *
    * @param text without blanks around it
    * @param number NaN if the text is none

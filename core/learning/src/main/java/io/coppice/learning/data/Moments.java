@@ -40,10 +40,10 @@ final class Moments {
   }
 
   /**
-   * The numbers that a definition's figures may rest on: all but gaps and the wild ones of a few
-   * people.
+   * The numbers that a definition's figures may rest on: all but missing values and the wild ones
+   * of a few people.
    *
-   * @param numbers NaN for a gap
+   * @param numbers NaN for a missing value
    * @param persons of each number
    * @return none if fewer than five people have one
    */

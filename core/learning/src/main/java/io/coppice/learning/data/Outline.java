@@ -28,7 +28,7 @@ public final class Outline {
   private enum Kind {
     NUMBERS("numbers"),
     WORDS("words"),
-    /** Few different numbers, or mostly gaps. Honest partners guess differently here. */
+    /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
     CODES("codes"),
     UNREAD("not read");
 

@@ -61,7 +61,7 @@ final class People {
         Comparator.comparing(
             column ->
                 column.role() != Role.TOGETHER
-                    && column.gaps() > LEAST_GROUPS * column.different());
+                    && column.missing() > LEAST_GROUPS * column.different());
     // Nor must five school subjects take the place of many students.
     boolean areMany =
         names.stream()
@@ -139,20 +139,20 @@ final class People {
     return person.isPresent() ? name(person.get(), sample) : content.applyAsLong(sample);
   }
 
-  /** Capital letters and zeros in front make no other person. A gap names nobody. */
+  /** Capital letters and zeros in front make no other person. A missing value names nobody. */
   private long name(Column column, int sample) {
     String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
-    return isGap(name)
+    return isMissing(name)
         ? content.applyAsLong(sample)
         : SplitMix64.seed(name.replaceFirst("^0+", ""));
   }
 
-  private static boolean isGap(String name) {
+  private static boolean isMissing(String name) {
     return name.isEmpty() || MissingValues.isNoNumber(name.toLowerCase(Locale.ROOT));
   }
 
   boolean isNamed(int sample) {
-    return person.isPresent() && !isGap(person.get().text(rows[sample]));
+    return person.isPresent() && !isMissing(person.get().text(rows[sample]));
   }
 
   /** The column that names people. */
@@ -190,7 +190,8 @@ final class People {
         if (column.different() > 1 && column.different() < column.filled()) {
           areNamed |=
               join("Samples with the same " + column.name(), sample -> name(column, sample));
-          notes.addIf(column.gaps() > 0, "%,d rows have no %s.", column.gaps(), column.name());
+          notes.addIf(
+              column.missing() > 0, "%,d rows have no %s.", column.missing(), column.name());
         }
       }
       notes.addIf(

@@ -37,7 +37,7 @@ final class Table {
   private record Part(Path file, String place, int start) {}
 
   private final TableOptions options;
-  private final MissingValues gaps;
+  private final MissingValues missingValues;
   private final boolean mayNameImages;
   private final Map<String, Column> columns = new LinkedHashMap<>();
   private final List<Part> parts = new ArrayList<>();
@@ -70,7 +70,7 @@ final class Table {
 
   Table(TableOptions options, boolean mayNameImages) {
     this.mayNameImages = mayNameImages;
-    this.gaps = MissingValues.with(options.gaps());
+    this.missingValues = MissingValues.with(options.gaps());
     this.options = options;
   }
 
@@ -253,7 +253,7 @@ final class Table {
         .sorted(
             Comparator.comparing(
                     (Column column) -> column.role().isName() ? column.role() : Role.PEOPLE)
-                .thenComparing(column -> column.different() + column.gaps()))
+                .thenComparing(column -> column.different() + column.missing()))
         .toList();
   }
 
@@ -287,8 +287,8 @@ final class Table {
   void add(int position, String text, float number) {
     Column target = targets.get(position);
     String word = Float.isNaN(number) ? Notation.composed(text) : text;
-    boolean isGap = gaps.contain(word, number);
-    target.add(isGap ? "" : word, isGap || Float.isInfinite(number) ? Float.NaN : number);
+    boolean isMissing = missingValues.contain(word, number);
+    target.add(isMissing ? "" : word, isMissing || Float.isInfinite(number) ? Float.NaN : number);
   }
 
   /**

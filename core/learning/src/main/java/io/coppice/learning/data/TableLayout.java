@@ -167,7 +167,7 @@ record TableLayout(
 
     private final TableOptions options;
     private final Notes notes;
-    private final MissingValues gaps;
+    private final MissingValues missingValues;
 
     /** The first line that is as wide as the table: the names of the columns, or data. */
     private final int top;
@@ -185,7 +185,7 @@ record TableLayout(
       this.width = sample.width();
       this.options = options;
       this.notes = notes;
-      this.gaps = MissingValues.with(options.gaps());
+      this.missingValues = MissingValues.with(options.gaps());
       if (lines.isEmpty()) {
         throw new DataFormatException("%s is empty; its first line must name the columns.", file);
       }
@@ -269,7 +269,7 @@ record TableLayout(
           int cells = Math.min(line.cells().size(), width);
           for (int c = 0; c < cells; c++) {
             String text = line.cell(c);
-            if (!gaps.contain(text, Float.NaN) && !MissingValues.isNoNumber(text)) {
+            if (!missingValues.contain(text, Float.NaN) && !MissingValues.isNoNumber(text)) {
               marks[c].add(text, line.number());
               isRepeated[c] = isRepeated[c] || !isSame && text.equals(first.cell(c));
             }
@@ -307,7 +307,7 @@ record TableLayout(
     /**
      * What a line has in the columns of numbers.
      *
-     * @param words cells that are neither numbers nor gaps
+     * @param words cells that are neither numbers nor missing values
      */
     private record Cells(List<Float> numbers, int words) {}
 
@@ -317,7 +317,7 @@ record TableLayout(
       for (int c = 0; c < marks.length; c++) {
         String text = lines.get(line).cell(c);
         float number = notation.number(CellMarks.withoutUnit(text, units.get(c)));
-        if (marks[c].isNumber(notation) && !gaps.contain(text, number)) {
+        if (marks[c].isNumber(notation) && !missingValues.contain(text, number)) {
           if (!Float.isNaN(number)) {
             numbers.add(number);
           } else if (!MissingValues.isNoNumber(text)) {

@@ -50,7 +50,7 @@ final class TableReview {
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
   private final List<String> wild = new ArrayList<>();
-  private final Notes gaps = new Notes();
+  private final Notes aboutMissing = new Notes();
   private final Notes warnings = new Notes();
 
   TableReview(TableSamples samples, Dataset labelled, People people, Notes notes) {
@@ -101,7 +101,8 @@ final class TableReview {
   private Optional<String> unusable(Column column) {
     int different = column.different();
     int filled = column.filled();
-    if (filled == 0 || (different == 1 && column.gaps() < LEAST_ROWS)) { // else a cross, or nothing
+    if (filled == 0
+        || (different == 1 && column.missing() < LEAST_ROWS)) { // else a cross, or nothing
       return Optional.of(filled == 0 ? "empty" : "one value only");
     }
     if (column.role() != Role.VALUES) {
@@ -155,9 +156,9 @@ final class TableReview {
           "%s: fewer than %d rows or people have %d of its words. These count as one, 'other'.",
           column.name(), LEAST_ROWS, column.different() - words.size());
     }
-    long missing = isNumber ? column.size() - numbers : column.gaps();
+    long missing = isNumber ? column.size() - numbers : column.missing();
     if (missing > 0) {
-      gaps.add(
+      aboutMissing.add(
           "%s: %,d of %,d values are missing%s. %s.",
           column.name(),
           missing,
@@ -228,8 +229,8 @@ final class TableReview {
     long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
     notes.addIf(
         none > 0, "Left out: %,d of %,d rows, because they have no class.", none, ids.length);
-    gaps.list().stream().limit(MOST_NOTES).forEach(notes::add);
-    int more = gaps.list().size() - MOST_NOTES;
+    aboutMissing.list().stream().limit(MOST_NOTES).forEach(notes::add);
+    int more = aboutMissing.list().size() - MOST_NOTES;
     notes.addIf(more > 0, "%d more columns have missing values.", more);
     warnings.list().forEach(notes::add);
     notes.addIf(

@@ -78,7 +78,7 @@ class TablesTest {
             .toList());
   }
 
-  /** The order of the inputs, gaps and unknown words are the same at every agent. */
+  /** The order of the inputs, missing values and unknown words are the same at every agent. */
   @Test
   void preparesCellsAsTheRunSays() throws IOException {
     DataSpec run =
