@@ -1,7 +1,7 @@
 package io.coppice.agent;
 
 import io.coppice.audit.Owner;
-import io.coppice.learning.data.Outline;
+import io.coppice.learning.data.table.Outline;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;

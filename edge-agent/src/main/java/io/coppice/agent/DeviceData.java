@@ -1,10 +1,10 @@
 package io.coppice.agent;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Datasets;
-import io.coppice.learning.data.Partitioner;
-import io.coppice.learning.data.Partitioners;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.partition.Partitioner;
+import io.coppice.learning.data.partition.Partitioners;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;

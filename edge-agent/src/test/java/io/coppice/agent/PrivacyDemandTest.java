@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.audit.Owner;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Outline;
+import io.coppice.learning.data.table.Outline;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;

@@ -1,8 +1,8 @@
 package io.coppice.pruning;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Datasets;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;

@@ -9,7 +9,7 @@ import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.source.Split;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;

@@ -3,7 +3,7 @@ package io.coppice.ring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.nn.Architecture;

@@ -7,7 +7,7 @@ import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.console.CommandRun;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;

@@ -3,7 +3,7 @@ package io.coppice.console.join;
 import io.coppice.agent.RefusedException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.Outline;
+import io.coppice.learning.data.table.Outline;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Datasets;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;

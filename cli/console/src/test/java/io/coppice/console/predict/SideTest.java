@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Datasets;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.Split;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.nn.Shape;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -32,6 +32,9 @@ public final class Anonymity {
   /** No figure of a definition, and no input of a private run, rests on fewer people. */
   public static final int LEAST_PEOPLE = 5;
 
+  /** Fewer samples are only a trial: any pattern in them may be chance. */
+  public static final int LEAST_COUNTED = 20;
+
   /** Inputs up to this size do not make training diverge. */
   private static final float HARMLESS = 10;
 
@@ -78,7 +81,7 @@ public final class Anonymity {
   }
 
   static Dataset withoutWildValues(Dataset data, UnaryOperator<Bounds> limits) {
-    return data.height() > 1 || data.size() < Role.LEAST_COUNTED
+    return data.height() > 1 || data.size() < Anonymity.LEAST_COUNTED
         ? data
         : clamped(data, data.sources(), limits, "are far from all others. Training limits them");
   }

@@ -13,19 +13,19 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 
 /** Files of data sets, plain or gzip. */
-final class DataFiles {
+public final class DataFiles {
 
   private DataFiles() {}
 
   /** The entries of a directory, sorted by name, without hidden files and those of open ones. */
-  static List<Path> children(Path directory) {
+  public static List<Path> children(Path directory) {
     return entries(directory).stream()
         .filter(child -> !child.getFileName().toString().matches("(\\.|~\\$).*"))
         .toList();
   }
 
   /** The entries of a directory, sorted by name. */
-  static List<Path> entries(Path directory) {
+  public static List<Path> entries(Path directory) {
     try (Stream<Path> entries = Files.list(directory)) {
       return entries.sorted().toList();
     } catch (IOException e) {
@@ -34,7 +34,7 @@ final class DataFiles {
   }
 
   /** A file's content, decompressed if it starts like gzip. */
-  static InputStream open(Path file) throws IOException {
+  public static InputStream open(Path file) throws IOException {
     BufferedInputStream raw = new BufferedInputStream(Files.newInputStream(file), 1 << 16);
     try {
       raw.mark(2);
@@ -49,7 +49,7 @@ final class DataFiles {
   }
 
   /** ZipFile does not compare checksums, so a changed byte would become a wrong number. */
-  static void checkSum(CheckedInputStream whole, ZipEntry entry) throws ZipException {
+  public static void checkSum(CheckedInputStream whole, ZipEntry entry) throws ZipException {
     if (whole.getChecksum().getValue() != entry.getCrc()) {
       throw new ZipException("wrong checksum of " + entry.getName());
     }
@@ -90,7 +90,7 @@ final class DataFiles {
    *
    * @param where what the user calls it
    */
-  static byte[] rest(InputStream in, String where, double size) throws IOException {
+  public static byte[] rest(InputStream in, String where, double size) throws IOException {
     checkSize(where, size);
     byte[] bytes = in.readNBytes((int) size);
     if (bytes.length < size || in.read() >= 0) {
@@ -105,7 +105,7 @@ final class DataFiles {
    * Refuses data that does not fit into memory before allocating it. A few bytes of an archive may
    * claim any size.
    */
-  static void checkSize(String where, double bytes) {
+  public static void checkSize(String where, double bytes) {
     double most = Math.min(Integer.MAX_VALUE - 8, Runtime.getRuntime().maxMemory() / 2.0);
     if (bytes > most) {
       throw new DataFormatException(

@@ -21,7 +21,7 @@ public final class DataFormatException extends IllegalArgumentException {
   }
 
   /** A file does not fit into memory. */
-  static DataFormatException tooLarge(String where, OutOfMemoryError e) {
+  public static DataFormatException tooLarge(String where, OutOfMemoryError e) {
     return new DataFormatException(
         e,
         "%s needs more memory than there is, %,.0f MB: it has too many values, or too long texts.",
@@ -55,7 +55,7 @@ public final class DataFormatException extends IllegalArgumentException {
   }
 
   /** What libraries say about broken files helps nobody. */
-  static String damaged(String where) {
+  public static String damaged(String where) {
     return where + " is damaged, or has another format than its name says; copy or write it again.";
   }
 }

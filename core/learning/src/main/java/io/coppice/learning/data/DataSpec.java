@@ -300,7 +300,7 @@ public record DataSpec(
   }
 
   /** Names for a message; only the first of many. */
-  static String listed(List<String> names) {
+  public static String listed(List<String> names) {
     return names.size() <= 12
         ? String.join(", ", names)
         : String.join(", ", names.subList(0, 10)) + " and " + (names.size() - 10) + " more";

@@ -69,11 +69,11 @@ public final class Dataset {
     }
   }
 
-  Dataset(Shape shape, Samples samples, Labels labels) {
+  public Dataset(Shape shape, Samples samples, Labels labels) {
     this(shape, samples, labels, People.of(samples, labels.ids().length, shape.imageSize()));
   }
 
-  Dataset(Shape shape, Samples samples, Labels labels, People people) {
+  public Dataset(Shape shape, Samples samples, Labels labels, People people) {
     this(shape, samples, labels, people, null, List.of());
   }
 
@@ -195,8 +195,13 @@ public final class Dataset {
     return groupedBy(i -> people.isNamed(at(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
   }
 
+  /** Which samples belong together, by {@link #position}. */
+  public People grouping() {
+    return people;
+  }
+
   /** The column that names people. */
-  Optional<String> personColumn() {
+  public Optional<String> personColumn() {
     return people.column();
   }
 
@@ -221,7 +226,7 @@ public final class Dataset {
   }
 
   /** The samples that have the same key, in the order of the data. */
-  int[][] groupedBy(IntUnaryOperator key) {
+  public int[][] groupedBy(IntUnaryOperator key) {
     Map<Integer, List<Integer>> groups = new LinkedHashMap<>();
     for (int i = 0; i < size(); i++) {
       groups.computeIfAbsent(key.applyAsInt(i), _ -> new ArrayList<>(1)).add(i);
@@ -232,7 +237,7 @@ public final class Dataset {
   }
 
   /** What a person should know about how these samples are divided and tested. */
-  List<String> notesOnDividing(Dataset test) {
+  public List<String> notesOnDividing(Dataset test) {
     return people.notes(test.people);
   }
 
@@ -261,31 +266,25 @@ public final class Dataset {
    * windows of several rows.
    */
   public BitSet leftOutRows() {
-    return samples instanceof TableSamples rows && rows.length() == 1
-        ? (BitSet) rows.table().leftOut().clone()
-        : new BitSet();
+    return samples.leftOutRows();
   }
 
   /** The names of the classes that occur. */
-  Set<String> classNames() {
+  public Set<String> classNames() {
     return IntStream.range(0, size()).mapToObj(this::className).collect(Collectors.toSet());
   }
 
-  /** The rows of a table that no run has prepared yet; empty for other data. */
-  Optional<TableSamples> rows() {
-    return samples instanceof TableSamples rows ? Optional.of(rows) : Optional.empty();
-  }
-
-  Samples samples() {
+  /** The source, which counts samples by {@link #position}. */
+  public Samples samples() {
     return samples;
   }
 
-  Labels labels() {
+  public Labels labels() {
     return labels;
   }
 
   /** The {@link #position} of each sample. */
-  int[] positions() {
+  public int[] positions() {
     return IntStream.range(0, size()).map(this::at).toArray();
   }
 
@@ -293,7 +292,7 @@ public final class Dataset {
    * For each sample, whom a figure would rest on: the first sample of its record. With fewer than
    * five records, as from three machines, each sample counts.
    */
-  long[] sources() {
+  public long[] sources() {
     long[] sources = LongStream.range(0, size()).toArray();
     int[][] records = records();
     if (records.length >= Anonymity.LEAST_PEOPLE) {
@@ -302,14 +301,6 @@ public final class Dataset {
       }
     }
     return sources;
-  }
-
-  /** A row of the table for each of the {@link #sources}; none for other data. */
-  int[] firstRows() {
-    return rows().stream()
-        .flatMapToInt(
-            rows -> Arrays.stream(sources()).distinct().mapToInt(i -> rows.lastRow(at((int) i))))
-        .toArray();
   }
 
   Dataset with(Samples values, Labels answers) {
@@ -324,7 +315,7 @@ public final class Dataset {
 
   /** Whether a run may want these in another size and other colours. */
   public boolean areResizable() {
-    return samples instanceof Images;
+    return samples.areResizable();
   }
 
   /** What a person should know about these data, such as what was left out. */
@@ -333,14 +324,14 @@ public final class Dataset {
   }
 
   /** The same data with further notes. */
-  Dataset noting(List<String> more) {
+  public Dataset noting(List<String> more) {
     List<String> all = Stream.concat(notes.stream(), more.stream()).toList();
     return new Dataset(shape, samples, labels, people, view, all);
   }
 
   /** The names of the columns; empty if they have none. */
   public List<String> features() {
-    return rows().map(TableSamples::features).orElse(List.of());
+    return samples.features();
   }
 
   /**
@@ -354,9 +345,11 @@ public final class Dataset {
   }
 
   /** The same samples, but nobody learns from a column. */
-  Dataset without(String column) {
-    Optional<TableSamples> others = rows().map(rows -> rows.without(column));
-    return others.map(rows -> with(rows, rows.features().size(), labels, classes())).orElse(this);
+  public Dataset without(String column) {
+    return samples
+        .without(column)
+        .map(rest -> with(rest, rest.features().size(), labels, classes()))
+        .orElse(this);
   }
 
   /**
@@ -364,7 +357,7 @@ public final class Dataset {
    *
    * @throws DataFormatException if there is no such column
    */
-  int cell(int index, String column) {
+  public int cell(int index, String column) {
     return people.cell(at(index), column);
   }
 
@@ -383,7 +376,7 @@ public final class Dataset {
    *
    * @param problem why the classes are unknown
    */
-  Dataset withoutClasses(String problem) {
+  public Dataset withoutClasses(String problem) {
     return with(samples, channels(), Labels.unknown(labels.ids().length, problem), classes());
   }
 
@@ -487,14 +480,7 @@ public final class Dataset {
 
   private Dataset fitAll(DataSpec spec, io.coppice.learning.nn.Shape input) {
     Dataset shaped = shaped(input, spec.imageFit());
-    IntFunction<String> names = labels::name;
-    if (samples instanceof TableSamples rows) {
-      Column label = rows.privateLabel(spec, firstRows());
-      names =
-          i -> ClassColumn.name(rows.table(), label, rows.lastRow(i), spec.target().isPresent());
-    } else {
-      labels.check();
-    }
+    IntFunction<String> names = samples.privateLabels(this, spec);
     Dataset all =
         shaped
             .with(shaped.samples, Labels.usableIn(spec, labels.ids().length, names))
@@ -536,31 +522,19 @@ public final class Dataset {
   }
 
   /** The same samples with the label of a run, or of the training data. */
-  Dataset labelledBy(Optional<String> label, Optional<Target> target) {
-    if (!(samples instanceof TableSamples rows)) {
-      return this;
-    }
-    ClassColumn column = label.isEmpty() ? rows.classes() : ClassColumn.of(rows.table(), label);
-    return relabelled(rows.labelled(column, Optional.of(target.isPresent())));
+  public Dataset labelledBy(Optional<String> label, Optional<Target> target) {
+    return samples.labelledBy(label, target.isPresent()).map(this::relabelled).orElse(this);
   }
 
-  private Dataset relabelled(Dataset other) {
+  /** This view of the same source, read with another label. */
+  public Dataset relabelled(Dataset other) {
     return new Dataset(other.shape, other.samples, other.labels, other.people, view, notes);
-  }
-
-  /** A competition's test data lack the column with the classes, which tells the column. */
-  Dataset withLabelMissingIn(Dataset test) {
-    return samples instanceof TableSamples rows && test.samples instanceof TableSamples others
-        ? ClassColumn.missingIn(others.table(), rows.table())
-            .map(column -> relabelled(rows.labelled(column, Optional.empty())))
-            .orElse(this)
-        : this;
   }
 
   private Dataset prepare(DataSpec spec) {
     checkColumns(spec);
-    Samples prepared =
-        samples instanceof TableSamples rows ? TableInputs.of(rows, spec.columns()) : samples;
+    Notes doubts = new Notes();
+    Samples prepared = samples.asInputs(spec.columns(), doubts);
     int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
     if (!spec.scaling().isNone()) {
       if (spec.means().size() != channels) {
@@ -571,11 +545,10 @@ public final class Dataset {
     }
     Labels answers =
         spec.target().map(labels::scaledBy).orElseGet(() -> labels.numberedAs(spec.classes()));
-    return with(prepared, channels, answers, spec.outputs())
-        .noting(rows().map(rows -> RunDoubts.of(rows.table(), spec.columns())).orElse(List.of()));
+    return with(prepared, channels, answers, spec.outputs()).noting(doubts.list());
   }
 
-  void checkColumns(DataSpec spec) {
+  public void checkColumns(DataSpec spec) {
     if (spec.columns().isEmpty() && !features().isEmpty()) {
       throw new DataFormatException(
           "The run does not name the columns of its tables, so its agents could mix them up;"
@@ -621,20 +594,13 @@ public final class Dataset {
     Notes told = new Notes();
     List<String> classes = target().isPresent() ? List.of() : labels.names();
     Labels.noteCombined(classes, told);
-    if (samples instanceof Images images) {
-      images.review(classes, told);
-    }
+
     Set<String> rare = target().isPresent() ? Set.of() : labelled().rareClasses();
     told.addIf(
-        !rare.isEmpty() && size() >= Role.LEAST_COUNTED,
+        !rare.isEmpty() && size() >= Anonymity.LEAST_COUNTED,
         "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
         DataSpec.listed(List.copyOf(rare)));
-    DataSpec spec =
-        samples instanceof TableSamples rows
-            ? new TableReview(rows, labelled(), people, told)
-                .propose()
-                .with(classes, labelled().shares(classes))
-            : DataSpec.ofClasses(classes).scaledBy(samples.usualScaling(this));
+    DataSpec spec = samples.propose(this, classes, told);
     return new Proposal(
         target().isPresent() ? spec.predicting(labelled().proposedTarget()) : spec, told.list());
   }
@@ -643,7 +609,7 @@ public final class Dataset {
     double[] numbers =
         IntStream.range(0, size()).mapToDouble(i -> Double.parseDouble(className(i))).toArray();
     return Moments.target(
-        size() < Role.LEAST_COUNTED ? numbers : Moments.withoutWild(numbers, sources()));
+        size() < Anonymity.LEAST_COUNTED ? numbers : Moments.withoutWild(numbers, sources()));
   }
 
   private Set<String> rareClasses() {
@@ -675,10 +641,9 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing
    */
   public long content(int sample, List<String> columns) {
-    if (samples instanceof TableSamples rows) {
-      return rows.content(at(sample), columns.stream().map(rows.table()::column).toList());
-    }
-    return people.content(at(sample)) + className(sample).hashCode();
+    return samples
+        .hash(at(sample), columns)
+        .orElseGet(() -> people.content(at(sample)) + className(sample).hashCode());
   }
 
   private int at(int index) {

@@ -3,6 +3,7 @@ package io.coppice.learning.data;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
@@ -76,7 +77,8 @@ public sealed interface Feature {
     }
 
     /** Whether mean and deviation say something about the column. */
-    boolean isScaled() {
+    @JsonIgnore
+    public boolean isScaled() {
       return mean != 0 || deviation != 1;
     }
 
@@ -89,7 +91,7 @@ public sealed interface Feature {
      * The input for a cell; NaN is a missing value. Like the exported graph, it computes in
      * float32.
      */
-    float input(float value) {
+    public float input(float value) {
       return ((Float.isNaN(value) ? (float) filling() : value) - (float) mean) / (float) deviation;
     }
   }
@@ -112,7 +114,7 @@ public sealed interface Feature {
     }
 
     /** The values in the form of Unicode that tables have. */
-    List<String> composed() {
+    public List<String> composed() {
       return values.stream().map(Notation::composed).toList();
     }
 

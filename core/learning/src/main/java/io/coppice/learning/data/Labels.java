@@ -30,7 +30,7 @@ import java.util.stream.IntStream;
  * @param problem why the classes are unknown; empty if they are known
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record Labels(
+public record Labels(
     int[] ids,
     List<Name> classes,
     float[] wanted,
@@ -50,7 +50,7 @@ record Labels(
       Pattern.compile("[-+]?(\\d+\\.?\\d*|\\.\\d+)([eE][-+]?\\d{1,3})?");
 
   /** Instead of a class or its number. */
-  static final int NONE = -1;
+  public static final int NONE = -1;
 
   /**
    * @param place where the class occurs first, as the start of a message; may be empty
@@ -58,7 +58,7 @@ record Labels(
   record Name(String name, String place) {}
 
   /** Numbers by value, then words by alphabet. */
-  static final Comparator<String> BY_NUMBER_OR_NAME =
+  public static final Comparator<String> BY_NUMBER_OR_NAME =
       Comparator.comparing((String name) -> !isWhole(name))
           .thenComparing(name -> isWhole(name) ? Long.parseLong(name) : 0)
           .thenComparing(Comparator.naturalOrder());
@@ -68,7 +68,7 @@ record Labels(
    *
    * @param place start of the message if one is not
    */
-  static Labels numbered(String place, int[] labels, int classes) {
+  public static Labels numbered(String place, int[] labels, int classes) {
     for (int i = 0; i < labels.length; i++) {
       if (labels[i] < 0 || labels[i] >= classes) {
         throw new DataFormatException(
@@ -98,7 +98,7 @@ record Labels(
   }
 
   /** Labels of samples whose classes are unknown until somebody names their column. */
-  static Labels unknown(int samples, String problem) {
+  public static Labels unknown(int samples, String problem) {
     int[] none = new int[samples];
     Arrays.fill(none, NONE);
     return new Labels(none, List.of(), new float[0], new float[0], Optional.empty(), problem);
@@ -114,12 +114,12 @@ record Labels(
   }
 
   /** Outputs of a network for these labels alone. */
-  int outputs() {
+  public int outputs() {
     return target.isPresent() ? 1 : Math.max(1, classes.size());
   }
 
   /** The number of a sample's class. */
-  int number(int sample) {
+  public int number(int sample) {
     return (int) wanted(sample);
   }
 
@@ -128,7 +128,7 @@ record Labels(
   }
 
   /** The name of a sample's class; empty if it has none, or nobody knows it. */
-  String name(int sample) {
+  public String name(int sample) {
     return ids[sample] == NONE ? "" : classes.get(ids[sample]).name();
   }
 
@@ -149,7 +149,7 @@ record Labels(
   }
 
   /** The names in their usual order: numbers by value, words by alphabet. */
-  List<String> names() {
+  public List<String> names() {
     check();
     return classes.stream().map(Name::name).sorted(BY_NUMBER_OR_NAME).toList();
   }
@@ -191,7 +191,7 @@ record Labels(
    *
    * @throws DataFormatException if one is not a number
    */
-  Labels scaledBy(Target scale) {
+  public Labels scaledBy(Target scale) {
     check();
     for (Name found : classes) {
       if (!isNumber(found.name())) {
@@ -228,12 +228,12 @@ record Labels(
   }
 
   /** Whether there are so many different values that classes would make no sense. */
-  static boolean areTooMany(int different, int samples) {
+  public static boolean areTooMany(int different, int samples) {
     return different > MOST_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
   }
 
   /** The same labels as numbers to predict, if they are too many for classes. */
-  Labels orNumbers() {
+  public Labels orNumbers() {
     if (!areTooMany(classes.size(), ids.length) || !names().stream().allMatch(Labels::isNumber)) {
       return this;
     }
@@ -265,7 +265,7 @@ record Labels(
   }
 
   /** How many of some samples each class has. */
-  Map<String, Long> counts(IntStream samples) {
+  public Map<String, Long> counts(IntStream samples) {
     return samples.boxed().collect(Collectors.groupingBy(this::name, Collectors.counting()));
   }
 
@@ -274,7 +274,7 @@ record Labels(
   }
 
   /** Collects the labels of samples, one after the other. */
-  static final class Builder {
+  public static final class Builder {
 
     private final Map<String, Integer> numbers = new HashMap<>();
     private final List<Name> classes = new ArrayList<>();
@@ -286,7 +286,7 @@ record Labels(
      * @param name of its class; empty if it has none
      * @param place of the sample, as the start of a message
      */
-    void add(String name, Supplier<String> place) {
+    public void add(String name, Supplier<String> place) {
       if (name.isEmpty()) {
         ids.add(NONE);
         return;
@@ -305,7 +305,7 @@ record Labels(
       ids.add(known);
     }
 
-    Labels build() {
+    public Labels build() {
       return inOrder(ids.build().toArray(), List.copyOf(classes));
     }
   }

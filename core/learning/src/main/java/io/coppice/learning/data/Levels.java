@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  * not enough: the neurons of a hidden layer tell neighbouring values apart, so their sums show who
  * is the only one of an age.
  */
-final class Levels {
+public final class Levels {
 
   /** The highest value of each group, ascending. */
   private final float[] ends;
@@ -23,7 +23,7 @@ final class Levels {
   /**
    * @param persons of each value
    */
-  Levels(float[] values, long[] persons) {
+  public Levels(float[] values, long[] persons) {
     Bounds.Finder finder = new Bounds.Finder();
     IntStream.range(0, values.length).forEach(i -> finder.add(persons[i], values[i]));
     Bounds bounds = finder.find().orElse(Bounds.NONE);

@@ -9,7 +9,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Means and deviations with few digits, because people copy them between files. */
-final class Moments {
+public final class Moments {
 
   private static final int DIGITS = 5;
 
@@ -18,7 +18,7 @@ final class Moments {
   private double squares;
 
   /** Scales each channel to mean 0 and deviation 1. */
-  static PixelScaling of(Dataset data) {
+  public static PixelScaling of(Dataset data) {
     int plane = data.imageSize() / data.channels();
     List<Moments> channels = Stream.generate(Moments::new).limit(data.channels()).toList();
     float[] sample = new float[data.imageSize()];
@@ -33,7 +33,7 @@ final class Moments {
         channels.stream().map(Moments::deviation).toList());
   }
 
-  static Moments of(double[] numbers) {
+  public static Moments of(double[] numbers) {
     Moments moments = new Moments();
     Arrays.stream(numbers).forEach(moments::add);
     return moments;
@@ -47,7 +47,7 @@ final class Moments {
    * @param persons of each number
    * @return none if fewer than five people have one
    */
-  static double[] withoutWild(double[] numbers, long[] persons) {
+  public static double[] withoutWild(double[] numbers, long[] persons) {
     Bounds.Finder finder = new Bounds.Finder();
     IntStream.range(0, numbers.length)
         .filter(i -> !Double.isNaN(numbers[i]))
@@ -66,25 +66,25 @@ final class Moments {
   }
 
   /** With the digits that matter beside the deviation, however large it is. */
-  double mean() {
+  public double mean() {
     BigDecimal scale = BigDecimal.valueOf(deviation());
     int decimals = scale.scale() - scale.precision() + DIGITS;
     return new BigDecimal(mean).setScale(decimals, RoundingMode.HALF_EVEN).doubleValue();
   }
 
   /** 1 for a constant feature. It has no information and becomes 0, except for rounding. */
-  double deviation() {
+  public double deviation() {
     double deviation = Math.sqrt(squares / count);
     return deviation > 1e-6 * Math.abs(mean) ? rounded(deviation, DIGITS) : 1;
   }
 
   /** Scales numbers to predict to mean 0 and deviation 1. */
-  static Target target(double[] numbers) {
+  public static Target target(double[] numbers) {
     Moments rounded = of(numbers);
     return new Target(rounded.mean(), rounded.deviation(), "");
   }
 
-  static double rounded(double value, int digits) {
+  public static double rounded(double value, int digits) {
     return new BigDecimal(value).round(new MathContext(digits)).doubleValue();
   }
 }

@@ -6,7 +6,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** How a file writes numbers. Marks that are not the decimal mark separate thousands. */
-enum Notation {
+public enum Notation {
   POINT('.', ','),
   COMMA(',', '.');
 
@@ -44,17 +44,17 @@ enum Notation {
   }
 
   /** Some systems write a letter with an accent as one character, others as two. */
-  static String composed(String text) {
+  public static String composed(String text) {
     return Normalizer.normalize(text, Normalizer.Form.NFC);
   }
 
   /** Whether a cell starts like {@code <2.0}. */
-  static boolean isLimit(String text) {
+  public static boolean isLimit(String text) {
     return !text.isEmpty() && "<>≤≥".indexOf(text.charAt(0)) >= 0;
   }
 
   /** A number as the name of a class or category: 3.0 is 3. */
-  static String text(Number number) {
+  public static String text(Number number) {
     double value = number.doubleValue();
     return value == Math.rint(value) && Math.abs(value) < 1e15
         ? String.valueOf((long) value)
@@ -62,12 +62,12 @@ enum Notation {
   }
 
   /** A finite number without an exponent or zeros at its end. */
-  static String plain(Number number) {
+  public static String plain(Number number) {
     return new BigDecimal(number.toString()).stripTrailingZeros().toPlainString();
   }
 
   /** The number in a cell; NaN if it is none. */
-  float number(String text) {
+  public float number(String text) {
     double simple = simple(text);
     return (float) (Double.isNaN(simple) ? general(text) : simple);
   }

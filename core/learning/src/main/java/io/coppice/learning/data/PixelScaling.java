@@ -38,7 +38,7 @@ public record PixelScaling(List<Double> means, List<Double> deviations) {
    *
    * @param plane values of a channel
    */
-  void apply(float[] values, int offset, int plane) {
+  public void apply(float[] values, int offset, int plane) {
     for (int c = 0, i = offset; c < means.size(); c++) {
       float mean = means.get(c).floatValue();
       float deviation = deviations.get(c).floatValue();

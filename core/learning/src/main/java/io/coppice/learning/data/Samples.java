@@ -4,9 +4,14 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.IntFunction;
 
-/** The values of a data set in memory. */
-interface Samples {
+/**
+ * The values of a data set in memory. Each kind of source answers for itself; the defaults suit
+ * arrays.
+ */
+public interface Samples {
 
   /** Writes an image's values to {@code target} from {@code offset} on. */
   void copy(int sample, float[] target, int offset);
@@ -23,6 +28,66 @@ interface Samples {
    */
   default Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
     return Optional.empty();
+  }
+
+  /** Whether a run may want these in another size and other colours. */
+  default boolean areResizable() {
+    return false;
+  }
+
+  /** The names of the columns; empty if they have none. */
+  default List<String> features() {
+    return List.of();
+  }
+
+  /** See {@link Dataset#leftOutRows}. */
+  default BitSet leftOutRows() {
+    return new BitSet();
+  }
+
+  /** The same samples, but nobody learns from a column; empty if they have no columns. */
+  default Optional<Samples> without(String column) {
+    return Optional.empty();
+  }
+
+  /** A hash of these columns of a sample; empty if it has no columns. */
+  default OptionalLong hash(int sample, List<String> columns) {
+    return OptionalLong.empty();
+  }
+
+  /**
+   * All samples with the label of a run; empty if there is no choice of labels.
+   *
+   * @param label its column; empty to keep the present one
+   * @param isNumber whether the run predicts a number
+   */
+  default Optional<Dataset> labelledBy(Optional<String> label, boolean isNumber) {
+    return Optional.empty();
+  }
+
+  /**
+   * The label of each sample in a private run, as text.
+   *
+   * @throws DataFormatException if the run must not read the data like this
+   */
+  default IntFunction<String> privateLabels(Dataset data, DataSpec spec) {
+    data.labels().check();
+    return data.labels()::name;
+  }
+
+  /**
+   * The inputs that a run's columns make of these values.
+   *
+   * @param doubts takes what seems not to fit the run
+   * @throws DataFormatException if a column is missing
+   */
+  default Samples asInputs(List<Feature> columns, Notes doubts) {
+    return this;
+  }
+
+  /** How a run should prepare {@code data}, a view of these samples. */
+  default DataSpec propose(Dataset data, List<String> classes, Notes notes) {
+    return DataSpec.ofClasses(classes).scaledBy(usualScaling(data));
   }
 
   /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
@@ -70,7 +135,7 @@ interface Samples {
       }
     }
 
-    OfBytes(byte[] bytes, int imageSize) {
+    public OfBytes(byte[] bytes, int imageSize) {
       this(bytes, imageSize, Optional.empty());
     }
 

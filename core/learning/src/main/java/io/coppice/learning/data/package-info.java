@@ -1,5 +1,5 @@
 /**
- * Reads tables, images and arrays, and turns them into a run's inputs. It also knows which samples
- * belong to one person.
+ * Data sets, and how a run turns them into inputs. It knows which samples belong to one person, but
+ * no file format.
  */
 package io.coppice.learning.data;

@@ -1,8 +1,8 @@
 package io.coppice.learning.export;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.ImageInput;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.training.Predictor;

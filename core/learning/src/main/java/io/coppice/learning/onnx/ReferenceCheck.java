@@ -1,7 +1,7 @@
 package io.coppice.learning.onnx;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.NumpyArrays;
+import io.coppice.learning.data.array.NumpyArrays;
 import io.coppice.learning.engine.Collect;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.engine.Network;

@@ -1,8 +1,8 @@
 package io.coppice.learning.onnx;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.NumpyArray;
-import io.coppice.learning.data.NumpyArrays;
+import io.coppice.learning.data.array.NumpyArray;
+import io.coppice.learning.data.array.NumpyArrays;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor.Role;
 import java.nio.file.Path;

@@ -3,6 +3,8 @@ package io.coppice.learning.data;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.learning.nn.Shape;
 import java.awt.image.BufferedImage;
 import java.io.IOException;

@@ -1,0 +1,178 @@
+package io.coppice.learning.data.image;
+
+import io.coppice.learning.data.ImageFit;
+
+/**
+ * A decoded image.
+ *
+ * @param channels 1 for grey, 3 for red, green, blue
+ * @param pixels one byte per value, in the order channel, row, column
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+record Image(int channels, int height, int width, byte[] pixels) {
+
+  /** A part of an image, in pixels; may start and end within one. */
+  record Area(double left, double top, double width, double height) {}
+
+  Image(int channels, int height, int width) {
+    this(channels, height, width, new byte[channels * height * width]);
+  }
+
+  /**
+   * The image as it was seen.
+   *
+   * @param orientation EXIF's number for how the camera was held; 1 is upright
+   */
+  Image turned(int orientation) {
+    if (orientation < 2 || orientation > 8) {
+      return this;
+    }
+    boolean isOnItsSide = orientation >= 5;
+    boolean startsAtLastRow = "3467".indexOf('0' + orientation) >= 0;
+    boolean startsAtLastColumn = "2378".indexOf('0' + orientation) >= 0;
+    Image turned = new Image(channels, isOnItsSide ? width : height, isOnItsSide ? height : width);
+    int next = 0;
+    for (int c = 0; c < channels; c++) {
+      for (int y = 0; y < turned.height; y++) {
+        for (int x = 0; x < turned.width; x++) {
+          int row = isOnItsSide ? x : y;
+          int column = isOnItsSide ? y : x;
+          row = startsAtLastRow ? height - 1 - row : row;
+          column = startsAtLastColumn ? width - 1 - column : column;
+          turned.pixels[next++] = pixels[(c * height + row) * width + column];
+        }
+      }
+    }
+    return turned;
+  }
+
+  /** The image with this many channels, 1 or 3. */
+  Image in(int wanted) {
+    if (wanted == channels) {
+      return this;
+    }
+    Image converted = new Image(wanted, height, width);
+    int plane = height * width;
+    for (int i = 0; i < plane; i++) {
+      if (wanted == 1) { // as eyes see brightness
+        int sum =
+            299 * (pixels[i] & 0xff)
+                + 587 * (pixels[plane + i] & 0xff)
+                + 114 * (pixels[2 * plane + i] & 0xff);
+        converted.pixels[i] = (byte) ((sum + 500) / 1000);
+      } else {
+        for (int c = 0; c < wanted; c++) {
+          converted.pixels[c * plane + i] = pixels[i];
+        }
+      }
+    }
+    return converted;
+  }
+
+  /** A part of the image in another size. */
+  Image scaled(Area area, int newHeight, int newWidth) {
+    Weights across = Weights.of(area.left, area.width, width, newWidth);
+    Weights down = Weights.of(area.top, area.height, height, newHeight);
+    Image scaled = new Image(channels, newHeight, newWidth);
+    float[] narrow = new float[height * newWidth];
+    for (int c = 0; c < channels; c++) {
+      int plane = c * height * width;
+      for (int y = down.first(); y < down.end(); y++) {
+        for (int x = 0; x < newWidth; x++) {
+          float[] weights = across.weights[x];
+          int from = plane + y * width + across.starts[x];
+          float sum = 0;
+          for (int i = 0; i < weights.length; i++) {
+            sum += weights[i] * (pixels[from + i] & 0xff);
+          }
+          narrow[y * newWidth + x] = sum;
+        }
+      }
+      for (int y = 0; y < newHeight; y++) {
+        float[] weights = down.weights[y];
+        for (int x = 0; x < newWidth; x++) {
+          float sum = 0;
+          for (int i = 0; i < weights.length; i++) {
+            sum += weights[i] * narrow[(down.starts[y] + i) * newWidth + x];
+          }
+          scaled.pixels[(c * newHeight + y) * newWidth + x] = (byte) Math.round(sum);
+        }
+      }
+    }
+    return scaled;
+  }
+
+  /**
+   * Which pixels make up each new one, and how much each counts. The weights fall linearly with the
+   * distance. They reach over all pixels between two new ones, so small details do not flicker.
+   */
+  private record Weights(int[] starts, float[][] weights) {
+
+    static Weights of(double start, double length, int pixels, int newPixels) {
+      double step = length / newPixels;
+      double reach = Math.max(1, step);
+      int[] starts = new int[newPixels];
+      float[][] weights = new float[newPixels][];
+      for (int i = 0; i < newPixels; i++) {
+        double centre = start + (i + 0.5) * step;
+        int from = Math.clamp((int) (centre - reach + 0.5), 0, pixels - 1);
+        int to = Math.clamp((int) (centre + reach + 0.5), from + 1, pixels);
+        double sum = 0;
+        for (int p = from; p < to; p++) {
+          sum += weight(p, centre, reach);
+        }
+        starts[i] = from;
+        weights[i] = new float[to - from];
+        for (int p = from; p < to; p++) {
+          weights[i][p - from] = (float) (weight(p, centre, reach) / sum);
+        }
+      }
+      return new Weights(starts, weights);
+    }
+
+    private static double weight(int pixel, double centre, double reach) {
+      return Math.max(0, 1 - Math.abs(pixel + 0.5 - centre) / reach);
+    }
+
+    int first() {
+      return starts[0];
+    }
+
+    int end() {
+      return starts[starts.length - 1] + weights[weights.length - 1].length;
+    }
+  }
+
+  /** The image in this size. */
+  Image fitted(ImageFit fit, int newHeight, int newWidth) {
+    if (height == newHeight && width == newWidth) {
+      return this;
+    }
+    double down = (double) newHeight / height;
+    double across = (double) newWidth / width;
+    double most = Math.max(down, across);
+    return switch (fit) {
+      case CROP -> scaled(centred(newWidth / most, newHeight / most), newHeight, newWidth);
+      case PAD -> padded(Math.min(down, across), newHeight, newWidth);
+      case STRETCH -> scaled(new Area(0, 0, width, height), newHeight, newWidth);
+    };
+  }
+
+  private Image padded(double scale, int newHeight, int newWidth) {
+    int rows = Math.clamp(Math.round(height * scale), 1, newHeight);
+    int columns = Math.clamp(Math.round(width * scale), 1, newWidth);
+    Image inner = fitted(ImageFit.STRETCH, rows, columns);
+    Image padded = new Image(channels, newHeight, newWidth);
+    int top = (newHeight - rows) / 2;
+    int left = (newWidth - columns) / 2;
+    for (int line = 0; line < channels * rows; line++) {
+      int to = (line / rows * newHeight + top + line % rows) * newWidth + left;
+      System.arraycopy(inner.pixels(), line * columns, padded.pixels(), to, columns);
+    }
+    return padded;
+  }
+
+  private Area centred(double newWidth, double newHeight) {
+    return new Area((width - newWidth) / 2, (height - newHeight) / 2, newWidth, newHeight);
+  }
+}

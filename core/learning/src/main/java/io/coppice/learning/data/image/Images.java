@@ -1,0 +1,281 @@
+package io.coppice.learning.data.image;
+
+import static io.coppice.learning.Preconditions.format;
+
+import io.coppice.learning.data.DataFiles;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.ImageFit;
+import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.People;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Samples;
+import io.coppice.learning.data.image.ImageFile.Size;
+import io.coppice.learning.data.image.ImageFile.UnusableException;
+import io.coppice.learning.random.SplitMix64;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.IntToLongFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import java.util.zip.CRC32;
+
+/** Decoded images, all in one format. Keeps the files, because a run may want another format. */
+public final class Images implements Samples {
+
+  /** Larger images are scaled down unless a run wants more: training would take too long. */
+  private static final int USUAL_MOST = 128;
+
+  /**
+   * An image in a file.
+   *
+   * @param className empty if nobody knows it
+   * @param place start of a message about the sample
+   * @param row in its table, and in the columns with names
+   */
+  public record Sample(ImageFile file, String className, String place, int row) {}
+
+  /**
+   * What a network takes.
+   *
+   * @param channels 1 for grey, 3 for red, green, blue
+   */
+  record Format(int channels, int height, int width, ImageFit fit) {
+
+    int size() {
+      return channels * height * width;
+    }
+  }
+
+  /**
+   * @param image empty if the file has none
+   * @param problem why there is no image
+   * @param hash of the image in its own size, which does not depend on other images
+   */
+  private record Result(Sample sample, Optional<Image> image, String problem, long hash) {
+
+    static Result of(Sample sample, Size size) {
+      try {
+        Image image = sample.file.decode();
+        CRC32 sum = new CRC32();
+        sum.update(image.pixels());
+        long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
+        Image fitted = image.fitted(ImageFit.CROP, size.height(), size.width());
+        return new Result(sample, Optional.of(fitted), "", hash);
+      } catch (UnusableException e) {
+        return new Result(sample, Optional.empty(), e.getMessage(), 0);
+      }
+    }
+  }
+
+  /** Where the images come from; empty for those of an array. */
+  private final List<Sample> samples;
+
+  private final Format format;
+  private final byte[] bytes;
+  private final Samples values;
+
+  /** What happens to the sizes unless a run says something else; empty if nothing does. */
+  private final String advice;
+
+  /** The images before a run wanted another format. */
+  private final Images original;
+
+  /** In the format of the latest run. All its agents in this process share it. */
+  private Images latest = this;
+
+  private Images(
+      List<Sample> samples, Format format, byte[] bytes, String advice, Images original) {
+    this.samples = samples;
+    this.format = format;
+    this.bytes = bytes;
+    this.values = new Samples.OfBytes(bytes, format.size());
+    this.advice = advice;
+    this.original = original == null ? this : original;
+  }
+
+  /**
+   * Images from an array, all of one size.
+   *
+   * @param shape of an image with 1 or 3 channels
+   * @param bytes image after image: channel, row, column. Not copied
+   */
+  public static Dataset ofArray(Dataset.Shape shape, byte[] bytes, Labels labels) {
+    Format format = new Format(shape.channels(), shape.height(), shape.width(), ImageFit.CROP);
+    return new Dataset(shape, new Images(List.of(), format, bytes, "", null), labels);
+  }
+
+  /**
+   * Decodes images in parallel, in their usual size. Leaves out broken ones.
+   *
+   * @param grouping finds the people, from each image's row and hash
+   * @throws DataFormatException if none is left
+   */
+  public static Dataset read(
+      List<Sample> samples, BiFunction<int[], IntToLongFunction, People> grouping) {
+    List<Size> sizes = samples.parallelStream().flatMap(Images::size).toList();
+    Size size = usual(sizes);
+    checkSize(samples.size(), 3 * size.height() * size.width());
+    List<Result> results = samples.parallelStream().map(sample -> Result.of(sample, size)).toList();
+    List<Result> good = results.stream().filter(result -> result.image.isPresent()).toList();
+    List<String> notes = good.size() < results.size() ? List.of(leftOut(results, good)) : List.of();
+    Labels.Builder labels = new Labels.Builder();
+    good.forEach(result -> labels.add(result.sample.className, () -> result.sample.place));
+    int channels =
+        good.stream().mapToInt(result -> result.image.get().channels()).max().orElseThrow();
+    Format format = new Format(channels, size.height(), size.width(), ImageFit.CROP);
+    byte[] bytes = bytes(good.size(), format, i -> good.get(i).image.get());
+    String advice = sizes.stream().allMatch(size::equals) ? "" : resized(size);
+    List<Sample> kept = good.stream().map(Result::sample).toList();
+    long[] hashes = good.stream().mapToLong(Result::hash).toArray();
+    int[] rows = kept.stream().mapToInt(Sample::row).toArray();
+    People people = grouping.apply(rows, i -> hashes[i]);
+    Labels found = labels.build();
+    Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
+    return new Dataset(shape, new Images(kept, format, bytes, advice, null), found, people)
+        .noting(notes);
+  }
+
+  private static void checkSize(double images, int size) {
+    DataFiles.checkSize("This data set of images", images * size);
+  }
+
+  private static byte[] bytes(int count, Format format, IntFunction<Image> images) {
+    checkSize(count, format.size());
+    ByteBuffer bytes = ByteBuffer.allocate(count * format.size());
+    IntStream.range(0, count)
+        .parallel()
+        .forEach(i -> bytes.put(i * format.size(), images.apply(i).in(format.channels).pixels()));
+    return bytes.array();
+  }
+
+  private static Stream<Size> size(Sample sample) {
+    try {
+      return Stream.of(sample.file.size());
+    } catch (UnusableException e) {
+      return Stream.empty(); // decoding it will give the reason
+    }
+  }
+
+  /** The medians, with a limit. */
+  private static Size usual(List<Size> sizes) {
+    int height = median(sizes, Size::height);
+    int width = median(sizes, Size::width);
+    double scale = Math.min(1, (double) USUAL_MOST / Math.max(height, width));
+    return new Size(
+        Math.max(1, (int) Math.round(height * scale)),
+        Math.max(1, (int) Math.round(width * scale)));
+  }
+
+  private static int median(List<Size> sizes, Function<Size, Integer> length) {
+    return sizes.stream().map(length).sorted().skip(sizes.size() / 2).findFirst().orElse(1);
+  }
+
+  private static String leftOut(List<Result> all, List<Result> good) {
+    String first =
+        all.stream().map(Result::problem).filter(text -> !text.isEmpty()).findFirst().orElseThrow();
+    if (good.isEmpty()) {
+      throw new DataFormatException("None of %,d images can be read. %s", all.size(), first);
+    }
+    Set<String> lost = new TreeSet<>(all.stream().map(r -> r.sample.className).toList());
+    good.forEach(result -> lost.remove(result.sample.className));
+    return format(
+        "Left out: %,d of %,d images. %s%s",
+        all.size() - good.size(),
+        all.size(),
+        first,
+        lost.isEmpty() ? "" : " No image is left of " + String.join(", ", lost) + ".");
+  }
+
+  private static String resized(Size size) {
+    return format(
+        "The images become %d x %d, scaled and cropped. For another size, add --set"
+            + " \"data.pictures.size=[%d, %d]\" (height, width).",
+        size.width(), size.height(), size.height(), size.width());
+  }
+
+  @Override
+  public boolean areImages() {
+    return true;
+  }
+
+  /** Pixels all have the same scale. */
+  @Override
+  public PixelScaling usualScaling(Dataset data) {
+    return values.usualScaling(data);
+  }
+
+  @Override
+  public boolean areResizable() {
+    return true;
+  }
+
+  @Override
+  public DataSpec propose(Dataset data, List<String> classes, Notes notes) {
+    notes.addIf(!advice.isEmpty(), advice);
+    notes.addIf(classes.size() == 1, "All images are of one class, %s.", DataSpec.listed(classes));
+    return Samples.super.propose(data, classes, notes);
+  }
+
+  /**
+   * Decodes the images again if a run wants another format.
+   *
+   * @throws DataFormatException if a file has changed since it was first read
+   */
+  @Override
+  public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
+    boolean isImage = wanted.height() > 1 && (wanted.channels() == 1 || wanted.channels() == 3);
+    return isImage
+        ? Optional.of(
+            original.in(new Format(wanted.channels(), wanted.height(), wanted.width(), fit)))
+        : Optional.empty();
+  }
+
+  private synchronized Images in(Format wanted) {
+    if (wanted.equals(format)) {
+      return this;
+    }
+    if (!wanted.equals(latest.format)) {
+      int count = bytes.length / format.size();
+      byte[] fitted =
+          bytes(count, wanted, i -> decode(i).fitted(wanted.fit, wanted.height, wanted.width));
+      latest = new Images(samples, wanted, fitted, "", this);
+    }
+    return latest;
+  }
+
+  private Image decode(int sample) {
+    if (samples.isEmpty()) {
+      int from = sample * format.size();
+      return new Image(
+          format.channels,
+          format.height,
+          format.width,
+          Arrays.copyOfRange(bytes, from, from + format.size()));
+    }
+    try {
+      return samples.get(sample).file.decode();
+    } catch (UnusableException e) {
+      throw new DataFormatException(e, "%s It was an image before.", e.getMessage());
+    }
+  }
+
+  @Override
+  public String name(int sample) {
+    return samples.isEmpty() ? String.valueOf(sample) : samples.get(sample).file.name();
+  }
+
+  @Override
+  public void copy(int sample, float[] target, int offset) {
+    values.copy(sample, target, offset);
+  }
+}

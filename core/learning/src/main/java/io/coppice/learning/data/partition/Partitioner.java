@@ -1,0 +1,31 @@
+package io.coppice.learning.data.partition;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+
+/** A way to divide the samples of a data set among agents. */
+@FunctionalInterface
+public interface Partitioner {
+
+  /**
+   * Divides the samples.
+   *
+   * @param data as {@link #prepare} returns it
+   * @param agents at least 1
+   * @param seed the same seed gives the same shares on every machine
+   * @return every agent's samples as indices into {@code data}, none of them twice
+   * @throws IllegalArgumentException if the samples cannot be divided like this
+   * @throws DataFormatException if shares from a file do not fit the data
+   */
+  int[][] split(Dataset data, int agents, long seed);
+
+  /**
+   * The data without what would tell an agent's samples from others, such as the name of a
+   * hospital.
+   *
+   * @throws DataFormatException if the data cannot be divided like this
+   */
+  default Dataset prepare(Dataset data) {
+    return data;
+  }
+}

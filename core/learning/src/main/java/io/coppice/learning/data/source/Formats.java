@@ -1,0 +1,214 @@
+package io.coppice.learning.data.source;
+
+import io.coppice.learning.data.DataFiles;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSource;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.array.NumpyArrays;
+import io.coppice.learning.data.array.NumpyReader;
+import io.coppice.learning.data.image.PublishedData;
+import io.coppice.learning.data.table.ImageTable;
+import io.coppice.learning.data.table.Table;
+import io.coppice.learning.data.table.TableOptions;
+import io.coppice.learning.data.table.TableReader;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** Recognises the format of data, and its test part, by the names of files and folders. */
+final class Formats {
+
+  static final String TRAIN = "train|training";
+
+  /** Endings of tables that other files rarely have. */
+  private static final String TABLES = "csv|tsv|tab|xlsx|xlsm";
+
+  /** Endings of tables, but also of notes and settings beside them. */
+  private static final String OTHER_TABLES = "txt|data|dat|json|jsonl|ndjson";
+
+  /** A competition's example of what to send in. */
+  private static final String SUBMISSION = "(?i).*submission.*";
+
+  private static final String NO_DATA = "(?i)(read.?me|licen[cs]e|copying|requirements)\\b.*";
+
+  /** Names for test data, best first. */
+  static final List<String> TEST = List.of("test|testing", "val|valid|validation");
+
+  private Formats() {}
+
+  /**
+   * Recognises data by the names of files and directories.
+   *
+   * @param label the column of a table with the classes; empty if nobody has chosen one
+   * @throws DataFormatException if there is no data, or data in several formats
+   */
+  static DataSource at(Path path, Optional<String> label) {
+    if (Files.isRegularFile(path)) {
+      return ofFile(path, label);
+    }
+    if (!Files.isDirectory(path)) {
+      throw new DataFormatException("There is no file or directory " + path + ".");
+    }
+    return PublishedData.find(path).orElseGet(() -> ofDirectory(path, label));
+  }
+
+  private static DataSource ofFile(Path file, Optional<String> label) {
+    String ending = ending(file);
+    if (ending.matches(TABLES + "|" + OTHER_TABLES + "|parquet|xls")) {
+      TableOptions options = TableOptions.in(file.toAbsolutePath().getParent(), label);
+      return whole(() -> TableReader.read(List.of(file), options, false).build());
+    }
+    return switch (ending) {
+      case "npz" -> NumpyReader.of(NumpyArrays.in(file));
+      case "npy" -> NumpyReader.ofSamples(file);
+      case "zip", "tar", "tgz", "7z", "rar" ->
+          throw new DataFormatException("Unpack %s first, and name its folder.", file);
+      default ->
+          throw new DataFormatException(
+              "%s must end in .csv, .tsv, .txt, .xlsx, .json, .parquet or .npz.", file);
+    };
+  }
+
+  private static DataSource ofDirectory(Path directory, Optional<String> label) {
+    ImageFolders images = ImageFolders.in(directory);
+    if (images.haveClasses()) {
+      return images.source();
+    }
+    TableOptions options = TableOptions.in(directory, label);
+    Function<List<Path>, Dataset> tables =
+        files -> {
+          Table table = TableReader.read(files, options, images.haveImages());
+          if (images.haveImages()) {
+            ImageTable.find(table, images.byName());
+          }
+          return table.build();
+        };
+    List<Path> children = DataFiles.children(directory);
+    List<Path> archives = ending(children, "npz");
+    List<Path> arrays = ending(children, "npy");
+    List<DataSource> found = new ArrayList<>();
+    byName(ending(children, TABLES), tables, found);
+    byName(ending(children, "parquet"), tables, found);
+    if (archives.size() == 1) {
+      found.add(NumpyReader.of(NumpyArrays.in(archives.getFirst())));
+    } else {
+      byName(archives, NumpyReader::readArchives, found);
+    }
+    if (!arrays.isEmpty()) {
+      found.add(NumpyReader.of(NumpyArrays.in(directory, arrays)));
+    }
+    if (found.size() > 1) {
+      throw new DataFormatException("%s has data in several formats: name one file.", directory);
+    }
+    return found.isEmpty() ? other(directory, children, images, label) : found.getFirst();
+  }
+
+  /** What a directory without an obvious format may hold. */
+  private static DataSource other(
+      Path directory, List<Path> children, ImageFolders images, Optional<String> label) {
+    List<Path> folders = children.stream().filter(Files::isDirectory).toList();
+    if (images.haveImages() && !(folders.size() == 1 && hasTable(folders.getFirst()))) {
+      return images.source();
+    }
+    List<Path> files =
+        ending(children, OTHER_TABLES).stream()
+            .filter(file -> !file.getFileName().toString().matches(NO_DATA))
+            .toList();
+    if (files.size() == 1) {
+      return ofFile(files.getFirst(), label);
+    }
+    if (files.size() > 1) {
+      throw new DataFormatException(
+          "%s has several files that may be tables: %s; name one of them.",
+          directory, names(files));
+    }
+    if (folders.size() == 1) { // hubs and archives like one more folder
+      return at(folders.getFirst(), label);
+    }
+    if (folders.stream().anyMatch(Formats::hasTable)) {
+      throw new DataFormatException(
+          "%s has tables in several folders; put their rows into one table, with a column for the"
+              + " class.",
+          directory);
+    }
+    throw new DataFormatException(
+        "%s has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a"
+            + " directory of images per class, and the files of MNIST and CIFAR-10.",
+        directory);
+  }
+
+  static String names(List<Path> files) {
+    return DataSpec.listed(
+        files.stream().map(file -> file.getFileName().toString()).distinct().toList());
+  }
+
+  private static boolean hasTable(Path folder) {
+    return !ending(DataFiles.children(folder), TABLES + "|parquet").isEmpty();
+  }
+
+  private static DataSource whole(Supplier<Dataset> everything) {
+    return new DataSource(everything, Optional.empty());
+  }
+
+  /**
+   * Adds data whose names tell training from test data, like {@code train.csv} and {@code
+   * mnist_test.csv}.
+   */
+  private static void byName(
+      List<Path> entries, Function<List<Path>, Dataset> reader, List<DataSource> found) {
+    List<Path> test = forTests(entries);
+    List<Path> train = new ArrayList<>(named(entries, TRAIN));
+    if (train.isEmpty()) {
+      train.addAll(entries);
+      train.removeAll(test);
+    }
+    if (train.size() > 1) {
+      train.removeIf(entry -> entry.getFileName().toString().matches(SUBMISSION));
+    }
+    List<Path> others =
+        entries.stream().filter(entry -> !train.contains(entry) && !test.contains(entry)).toList();
+    List<String> notes =
+        others.isEmpty()
+            ? List.of()
+            : List.of("Left out: " + names(others) + ", neither for training nor tests.");
+    if (!train.isEmpty() && !test.isEmpty()) {
+      found.add(
+          new DataSource(
+              () -> reader.apply(train).noting(notes), Optional.of(() -> reader.apply(test))));
+    } else if (!entries.isEmpty()) {
+      found.add(whole(() -> reader.apply(train.isEmpty() ? test : train).noting(notes)));
+    }
+  }
+
+  /** The files or folders whose names say best that they are for tests. */
+  static List<Path> forTests(List<Path> entries) {
+    return TEST.stream()
+        .map(words -> named(entries, words))
+        .filter(part -> !part.isEmpty())
+        .findFirst()
+        .orElse(List.of());
+  }
+
+  static List<Path> named(List<Path> entries, String words) {
+    String form = "(?i)(.*[-_. ])?(" + words + ")([-_. 0-9].*)?";
+    return entries.stream().filter(entry -> entry.getFileName().toString().matches(form)).toList();
+  }
+
+  private static List<Path> ending(List<Path> files, String endings) {
+    return files.stream()
+        .filter(file -> Files.isRegularFile(file) && ending(file).matches(endings))
+        .toList();
+  }
+
+  /** A file's ending in lower case; {@code .gz} does not count. */
+  private static String ending(Path file) {
+    String name = file.getFileName().toString().toLowerCase(Locale.ROOT).replaceFirst("\\.gz$", "");
+    return name.substring(name.lastIndexOf('.') + 1);
+  }
+}

@@ -1,0 +1,337 @@
+package io.coppice.learning.data.source;
+
+import static io.coppice.learning.Preconditions.format;
+
+import io.coppice.learning.data.DataFiles;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSource;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.People;
+import io.coppice.learning.data.image.ImageFile;
+import io.coppice.learning.data.image.Images;
+import io.coppice.learning.data.table.NamedPeople;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Finds images that have a folder for each class. Archives and people put more folders around
+ * these, and systems add files of their own.
+ */
+final class ImageFolders {
+
+  /** What systems add without being asked. */
+  private static final String CLUTTER =
+      "\\..*|__MACOSX|(?i:thumbs\\.db|desktop\\.ini|@eadir|lost\\+found|\\$recycle\\.bin)";
+
+  /** A folder with such a name is no class if it is the only one. */
+  private static final String NO_CLASS =
+      "(?i)images?|imgs?|pictures?|photos?|data|dataset|all|files|jpe?gs?|pngs?";
+
+  /** Large archives come in several folders, with the classes in a table. */
+  private static final String PIECE =
+      "(?i)(.*[-_ ])?(images?|imgs?|pictures?|photos?|part|batch|chunk)[-_ ]?\\d+";
+
+  /** Each pixel of such an image has a class. */
+  private static final String MASKS =
+      "(?i)(.*[-_ ])?(masks?|annotations?|segmentations?|ground.?truth)";
+
+  /** What the name of a mask adds to that of its image. */
+  private static final Pattern MASK =
+      Pattern.compile(
+          "(?i)^(mask|seg|gt)[-_ ]|[-_ .]?(masks?|seg|segmentation|annotation|label|gt)(_?\\d)?$");
+
+  /**
+   * A folder.
+   *
+   * @param images directly in it
+   * @param folders those that hold images at any depth
+   * @param empty folders without images, and links to folders that were found before
+   * @param others files that are no images
+   */
+  private record Folder(
+      Path path, List<Path> images, List<Folder> folders, List<Path> empty, List<Path> others) {
+
+    /**
+     * @param seen folders that were found before. Links can form loops, or multiply a few folders
+     *     without end
+     */
+    static Folder scan(Path path, Set<Path> seen) {
+      Folder folder =
+          new Folder(
+              path, new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+      for (Path entry : DataFiles.entries(path)) {
+        boolean isFolder = Files.isDirectory(entry);
+        boolean isOther = !isFolder && !Files.isRegularFile(entry); // a pipe would never end
+        if (isOther || entry.getFileName().toString().matches(CLUTTER)) {
+          folder.others.add(entry);
+        } else if (!isFolder) {
+          (ImageFile.at(entry, entry.toString()).isImage() ? folder.images : folder.others)
+              .add(entry);
+        } else {
+          Optional<Folder> inner =
+              seen.add(real(entry)) ? Optional.of(scan(entry, seen)) : Optional.empty();
+          inner
+              .filter(Folder::hasImages)
+              .ifPresentOrElse(folder.folders::add, () -> folder.empty.add(entry));
+        }
+      }
+      return folder;
+    }
+
+    private static Path real(Path path) {
+      try {
+        return path.toRealPath();
+      } catch (IOException e) {
+        throw DataFormatException.unreadable(path.toString(), e);
+      }
+    }
+
+    boolean hasImages() {
+      return !images.isEmpty() || !folders.isEmpty();
+    }
+
+    /** In one line. */
+    String name() {
+      return Notation.composed(path.getFileName().toString()).strip().replaceAll("\\R", " ");
+    }
+
+    /** Follows single folders downwards, but not into the folder of a class. */
+    Folder inmost() {
+      boolean isWrapper =
+          images.isEmpty() && folders.size() == 1 && !folders.getFirst().folders.isEmpty();
+      return isWrapper ? folders.getFirst().inmost() : this;
+    }
+
+    /** One folder for each class; none if all images are in one folder. */
+    List<Folder> classes() {
+      boolean isOther =
+          folders.size() == 1
+              && (folders.getFirst().name().matches(NO_CLASS)
+                  || folders.getFirst().name().equals(name()));
+      return isOther
+              || folders.stream().allMatch(Folder::isPart)
+              || folders.stream().allMatch(folder -> folder.name().matches(PIECE))
+          ? List.of()
+          : folders;
+    }
+
+    boolean isPart() {
+      return isNamed(Formats.TRAIN) || Formats.TEST.stream().anyMatch(this::isNamed);
+    }
+
+    boolean isNamed(String words) {
+      return !Formats.named(List.of(path), words).isEmpty();
+    }
+
+    /** The images in it, and in all folders in it. */
+    Stream<Path> allImages() {
+      return all(Folder::images);
+    }
+
+    /** The images of a class that are named after another one, and marked as its mask. */
+    Set<Path> masks() {
+      Map<Boolean, List<Path>> marked =
+          allImages().collect(Collectors.partitioningBy(this::isMarked));
+      Set<String> stems = marked.get(false).stream().map(Folder::stem).collect(Collectors.toSet());
+      return marked.get(true).stream()
+          .filter(mask -> stems.contains(MASK.matcher(stem(mask)).replaceFirst("")))
+          .collect(Collectors.toSet());
+    }
+
+    private boolean isMarked(Path image) {
+      return MASK.matcher(stem(image)).find()
+          || path.relativize(image.getParent()).toString().matches(MASKS);
+    }
+
+    static String stem(Path file) {
+      return file.getFileName().toString().replaceFirst("\\.[^.]+$", "");
+    }
+
+    /** Files and folders of a kind, at any depth. */
+    Stream<Path> all(Function<Folder, List<Path>> kind) {
+      return Stream.concat(
+          kind.apply(this).stream(), folders.stream().flatMap(folder -> folder.all(kind)));
+    }
+  }
+
+  private final Folder root;
+
+  /** Has a folder for each class, or for each part of the data. */
+  private final Folder inmost;
+
+  /** Folders for training and tests; none if the data is not divided. */
+  private final List<Folder> parts;
+
+  private ImageFolders(Folder root) {
+    this.root = root;
+    this.inmost = root.inmost();
+    this.parts =
+        inmost.folders.stream()
+            .filter(Folder::isPart)
+            .filter(folder -> !folder.inmost().classes().isEmpty())
+            .toList();
+  }
+
+  static ImageFolders in(Path directory) {
+    return new ImageFolders(Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory)))));
+  }
+
+  boolean haveImages() {
+    return root.hasImages();
+  }
+
+  /** Whether there are several classes, not just some images beside other data. */
+  boolean haveClasses() {
+    return !parts.isEmpty() || inmost.classes().size() > 1;
+  }
+
+  /** The images with their classes. If all are in one folder, they can only be predicted. */
+  DataSource source() {
+    if (parts.isEmpty() && inmost.classes().isEmpty()) {
+      List<Images.Sample> all = inmost.allImages().map(path -> sample(path, "", 0)).toList();
+      return DataSource.unlabelled(
+          layout(inmost),
+          () -> Images.read(all, (rows, content) -> new People(rows.length, content)));
+    }
+    List<Folder> train = parts.stream().filter(part -> part.isNamed(Formats.TRAIN)).toList();
+    List<Path> named = Formats.forTests(parts.stream().map(Folder::path).toList());
+    List<Folder> test = parts.stream().filter(part -> named.contains(part.path)).toList();
+    if (train.isEmpty() || test.isEmpty()) {
+      List<Folder> used = parts.isEmpty() ? List.of(inmost) : train.isEmpty() ? test : train;
+      return new DataSource(() -> read(used).noting(notes(used)), Optional.empty());
+    }
+    List<String> notes = notes(Stream.concat(train.stream(), test.stream()).toList());
+    return new DataSource(() -> read(train).noting(notes), Optional.of(() -> read(test)));
+  }
+
+  /** Reads parts that have a folder for each class. */
+  private Dataset read(List<Folder> parts) {
+    List<Images.Sample> samples = new ArrayList<>();
+    Set<Path> masks = new TreeSet<>();
+    for (Folder part : parts) {
+      List<Folder> classes = part.inmost().classes();
+      checkAreClasses(part, classes);
+      checkLevels(classes);
+      for (Folder folder : classes) {
+        masks.addAll(folder.masks());
+        folder
+            .allImages()
+            .filter(path -> !masks.contains(path))
+            .forEach(path -> samples.add(sample(path, folder.name(), samples.size())));
+      }
+    }
+    Notes notes = new Notes();
+    leftOut("mask%s", List.copyOf(masks), notes);
+    return Images.read(samples, (rows, content) -> NamedPeople.ofImages(samples, rows, content))
+        .noting(notes.list());
+  }
+
+  private Images.Sample sample(Path path, String className, int row) {
+    return new Images.Sample(
+        ImageFile.at(path, relative(path)), className, path.getParent() + ": ", row);
+  }
+
+  String relative(Path path) {
+    return root.path.relativize(path).toString();
+  }
+
+  /** Shows the right layout. */
+  private static String layout(Folder folder) {
+    if (folder.images.isEmpty()) {
+      return layout(
+          folder.folders.stream()
+              .filter(part -> part.isNamed(Formats.TRAIN))
+              .findFirst()
+              .orElse(folder.folders.getFirst()));
+    }
+    return format(
+        "%s has all its %,d images in one folder; make a folder for each class, as in %s.",
+        folder.path,
+        folder.images.size(),
+        folder.path.resolve("CLASS").resolve(folder.images.getFirst().getFileName()));
+  }
+
+  private static void checkAreClasses(Folder part, List<Folder> classes) {
+    if (classes.stream().anyMatch(folder -> folder.name().matches(NO_CLASS))
+        && classes.stream().anyMatch(folder -> folder.name().matches(MASKS))) {
+      throw new DataFormatException(
+          "%s has images and masks, so each pixel has a class; Coppice needs a folder for each"
+              + " class.",
+          part.path);
+    }
+  }
+
+  /** Below the folders of classes, the same names may mean dates or sites, or the real classes. */
+  private void checkLevels(List<Folder> classes) {
+    Map<String, Folder> seen = new HashMap<>();
+    for (Folder folder : classes) {
+      boolean hasMasks = folder.folders.stream().anyMatch(inner -> inner.name().matches(MASKS));
+      if ((folder.folders.size() > 1 || !folder.images.isEmpty())
+          && (!hasMasks || folder.masks().isEmpty())) {
+        for (Folder inner : folder.folders) {
+          Folder other = seen.putIfAbsent(inner.name(), folder);
+          if (other != null) {
+            throw new DataFormatException(
+                "%s and %s both have a folder %s, so the classes could be either; put all"
+                    + " images of a class into one folder.",
+                other.path, folder.path, inner.name());
+          }
+        }
+      }
+    }
+  }
+
+  /** What is left out, apart from broken images. */
+  private List<String> notes(List<Folder> used) {
+    Notes notes = new Notes();
+    for (Folder folder : used.equals(List.of(inmost)) ? List.<Folder>of() : inmost.folders) {
+      if (!used.contains(folder)) {
+        notes.add("Left out: %s, neither for training nor for tests.", folder.name());
+      }
+    }
+    List<Path> homeless =
+        Stream.concat(Stream.of(inmost), used.stream().map(Folder::inmost))
+            .distinct()
+            .flatMap(folder -> folder.images.stream())
+            .toList();
+    leftOut("image%s beside the folders of the classes", homeless, notes);
+    leftOut("file%s without an image", root.all(Folder::others).toList(), notes);
+    leftOut("folder%s without further images", root.all(Folder::empty).toList(), notes);
+    return notes.list();
+  }
+
+  private static void leftOut(String things, List<Path> paths, Notes notes) {
+    if (!paths.isEmpty()) {
+      notes.add(
+          "Left out: %,d %s (%s).",
+          paths.size(), format(things, paths.size() == 1 ? "" : "s"), Formats.names(paths));
+    }
+  }
+
+  /** All images by name, also without its folder or its ending. */
+  Map<String, Path> byName() {
+    Map<String, Path> images = new HashMap<>();
+    for (Path image : root.allImages().toList()) {
+      String name = Notation.composed(image.getFileName().toString());
+      images.put(Notation.composed(relative(image)).replace('\\', '/'), image);
+      images.putIfAbsent(name, image);
+      images.putIfAbsent(name.replaceFirst("\\.[^.]+$", ""), image);
+    }
+    return images;
+  }
+}

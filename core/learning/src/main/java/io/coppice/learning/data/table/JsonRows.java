@@ -1,0 +1,107 @@
+package io.coppice.learning.data.table;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.NullNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.data.DataFiles;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Notation;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+
+/**
+ * A table as JSON: a list of objects, or one object after the other.
+ *
+ * @param keys of all objects, in the order of their first occurrence
+ */
+record JsonRows(Path file, List<String> keys) implements Lines {
+
+  private static final ObjectMapper MAPPER = new ObjectMapper();
+
+  /** As in text files. */
+  private static final int MOST_KEYS = 16_384;
+
+  static JsonRows open(Path file) throws IOException {
+    Set<String> keys = new LinkedHashSet<>();
+    int count = 0;
+    boolean hasGroups = false;
+    try (Stream<ObjectNode> rows = rows(file)) {
+      for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
+        count++;
+        hasGroups |= row.valueStream().anyMatch(JsonNode::isContainerNode);
+        keys.addAll(flat("", row).keySet());
+        if (keys.size() > MOST_KEYS) {
+          throw new DataFormatException("%s has more than %,d keys.", file, MOST_KEYS);
+        }
+      }
+    }
+    if (count == 1 && hasGroups) {
+      throw new DataFormatException(
+          "%s holds a single object; it must hold a list with an object for each row.", file);
+    }
+    return new JsonRows(file, List.copyOf(keys));
+  }
+
+  /** The values of a row. Those of an object in it are called {@code user.age}. */
+  private static Map<String, JsonNode> flat(String start, ObjectNode row) {
+    Map<String, JsonNode> values = new LinkedHashMap<>();
+    for (Map.Entry<String, JsonNode> field : row.properties()) {
+      String key = start + field.getKey();
+      JsonNode value = field.getValue();
+      values.putAll(
+          value instanceof ObjectNode inner ? flat(key + ".", inner) : Map.of(key, value));
+    }
+    return values;
+  }
+
+  private static Stream<ObjectNode> rows(Path file) throws IOException {
+    MappingIterator<JsonNode> values =
+        MAPPER.readerFor(JsonNode.class).readValues(DataFiles.open(file));
+    return StreamSupport.stream(
+            Spliterators.spliteratorUnknownSize(values, Spliterator.ORDERED), false)
+        .map(
+            row -> {
+              if (row instanceof ObjectNode object) {
+                return object;
+              }
+              throw new DataFormatException(
+                  file + " is no table: it must hold a list of objects with the same keys.");
+            })
+        .onClose(() -> Lines.close(values));
+  }
+
+  @Override
+  public Optional<Notation> notation() {
+    return Optional.of(Notation.POINT);
+  }
+
+  /** The keys come first. Lines are numbered by object. */
+  @Override
+  public Stream<Line> read() throws IOException {
+    int[] number = {0};
+    Stream<ObjectNode> rows = rows(file);
+    return Stream.concat(
+            Stream.of(new Line(0, keys)), rows.map(row -> new Line(++number[0], cells(row))))
+        .onClose(rows::close);
+  }
+
+  private List<String> cells(ObjectNode row) {
+    Map<String, JsonNode> values = flat("", row);
+    return keys.stream()
+        .map(key -> values.getOrDefault(key, NullNode.instance))
+        .map(value -> value.isNull() ? "" : value.isArray() ? value.toString() : value.asText())
+        .toList();
+  }
+}

@@ -1,0 +1,183 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.learning.data.Anonymity;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/**
+ * What a column is for, guessed from its title and its cells. Only {@link #VALUES} are features.
+ */
+enum Role {
+  VALUES(""),
+  /** The user has named it. */
+  TOGETHER("keeps rows together"),
+  PEOPLE("names people"),
+  THINGS("names things"),
+  ROWS("counts the rows"),
+  PARTS("marks training and test rows"),
+  DATES("dates or times");
+
+  /** So many names are people, however many rows each has. */
+  static final int MANY = 50;
+
+  /** Up to this many codes, such as A1 to A10, are a category. */
+  private static final int FEW = 10;
+
+  /** Seconds from 1970 to 2001. Times since then are below twice as many. */
+  private static final double SECONDS = 1e9;
+
+  /** No measurement has so many digits, but phones and accounts do. */
+  private static final double LONG = 1e12;
+
+  /** A noun alone, or with a word such as "id". So "days in hospital" is no name. */
+  private static final String NOUN =
+      "%1$s|(.* )?(%1$s) ?(id|nr|no|nbr|num|number|nummer|code|key|name)|id (%1$s)";
+
+  private static final String PERSON =
+      NOUN.formatted(
+          "pat|patient(en)?|pa[cz]iente|u?subj|subject|proband|person|participant|respondent"
+              + "|user|customer|kunden?|member|student|employee|donor|speaker|writer|player"
+              + "|(full )?name|e ?mail|pseudonym|mrn|ssn|[pu]id");
+
+  private static final String THING =
+      NOUN.formatted(
+          "site|hospital|clinic|klinik|cent(er|re)|client|doctor|physician|household|account"
+              + "|mas?chine|device|serial|animal|recording|address|phone"
+              + "|(first|last|sur|given|family|vor|nach) ?name|pr[eé]nom"
+              + "|dob|date of birth|birth ?da(te|y)|geburtsdatum");
+
+  private static final String ID = "(.* )?(ids?|uuid|guid|identifi(er|ant))|id .*";
+
+  /** These name things only if they have many values. */
+  private static final String NUMBERED = ".+ (nr|no|nbr|number|key)|case|record|unit|batch|lot";
+
+  /** These name things only if they differ in every row. */
+  private static final String UNIQUE = "(.* )?(nr|no|num|number|index|idx|key|row|code)|.*id";
+
+  /** These are categories, even with many values. */
+  private static final String KIND =
+      "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r)";
+
+  private static final String INDEX = "index|index level \\d+|level 0|unnamed 0.*|row ?(id|names)";
+  private static final String SPLIT = "(data )?split|(k|cv)? ?fold|is (train|test|valid)";
+  private static final String PART = "(?i)(train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out";
+  private static final String FLAG = "(?i)[01yn]|yes|no|true|false";
+
+  /** P001, a hash, an address for mail, or Ann Lee. */
+  private static final Pattern NAME =
+      Pattern.compile(
+          "\\p{L}[\\p{L}_ #-]*\\d+|0\\d+|[0-9a-f-]{16,}|[^@]+@.+|\\p{Lu}[\\p{L}.]+,? \\p{Lu}\\S+");
+
+  /** M01 is a name even among few: its zero leaves room for more. */
+  private static final String COUNTED = "\\p{L}+[-_ ]?0\\d+";
+
+  private static final String DATE =
+      "(\\d{4}[-/.]\\d{1,2}([-/.]\\d{1,2})?|\\d{1,2}[-/.]\\d{1,2}[-/.]\\d{2,4}"
+          + "|\\d{1,2}[- ]\\p{L}{3,9}\\.?[- ]\\d{2,4}|\\p{L}{3,9}\\.? \\d{1,2},? \\d{4})"
+          + "([T ,].*)?|\\d{1,2}:\\d{2}(:\\d{2}.*)?( ?[aApP][mM])?"
+          + "|(19|20)\\d\\d(0[1-9]|1[0-2])(0[1-9]|[12]\\d|3[01])";
+
+  /** Why such a column is left out. */
+  final String reason;
+
+  Role(String reason) {
+    this.reason = reason;
+  }
+
+  boolean isName() {
+    return this == TOGETHER || this == PEOPLE || this == THINGS;
+  }
+
+  /** Whether a column with this title must know all its values, however many there are. */
+  static boolean mayName(String column) {
+    return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED, UNIQUE));
+  }
+
+  /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */
+  static boolean surelyNamesPeople(Column column) {
+    return title(column.name()).matches(String.join("|", PERSON, ID, NUMBERED))
+        && column.different() >= MANY;
+  }
+
+  /** "PatientID" and "patient_id" both become "patient id". */
+  private static String title(String column) {
+    String words = column.replaceAll("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+", " ");
+    return words.strip().toLowerCase(Locale.ROOT);
+  }
+
+  static Role of(Column column) {
+    String title = title(column.name());
+    boolean isNumber = column.isNumber();
+    // Trials number their patients by site: 12.07 is the seventh of site 12.
+    boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
+    // One odd name must not turn all others into measurements.
+    boolean areWhole = column.areWhole() || (mayName(column.name()) && has(column, "\\d+"));
+    if (column.filled() == 0 || (isNumber && !areWhole && !arePeople)) {
+      return VALUES;
+    }
+    if (title.matches(SPLIT) || has(column, PART)) {
+      return PARTS;
+    }
+    if (isNumber && title.matches(INDEX)) {
+      return ROWS;
+    }
+    if (title.matches(String.join("|", PERSON, THING, ID)) && !isFlag(column)) {
+      return title.matches(PERSON) ? PEOPLE : THINGS;
+    }
+    if (has(column, DATE)) {
+      return DATES;
+    }
+    return isNumber ? ofNumbers(column, title) : ofWords(column, title);
+  }
+
+  private static Role ofNumbers(Column column, String title) {
+    if (column.filled() < Anonymity.LEAST_COUNTED) {
+      return VALUES;
+    }
+    double least = column.range().getMin();
+    double time = least < LONG ? SECONDS : 1000 * SECONDS;
+    if (least >= time && column.range().getMax() < 2 * time) {
+      return DATES;
+    }
+    boolean isUnique = title.matches(UNIQUE) && isUniqueButForOne(column);
+    boolean isNumbered =
+        title.matches(NUMBERED) && (column.different() >= MANY || isSpread(column));
+    boolean isName = least >= LONG || isUnique || isNumbered;
+    return column.countsRows() ? ROWS : isName ? THINGS : VALUES;
+  }
+
+  /** One "pending" among yes and no must not make three people of a column "donor". */
+  private static boolean isFlag(Column column) {
+    return column.different() <= FEW
+        && (column.count(word -> word.matches(FLAG)) >= CellMarks.NUMBERS * column.filled()
+            || column.count(word -> word.matches(FLAG) && word.length() > 1) > 0);
+  }
+
+  /** One person may have many rows. */
+  private static boolean isUniqueButForOne(Column column) {
+    return column.different() >= Anonymity.LEAST_COUNTED
+        && column.counts().values().stream().filter(rows -> rows > 1).count() <= 1;
+  }
+
+  private static Role ofWords(Column column, String title) {
+    boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
+    boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
+    boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
+    return (areMany || has(column, COUNTED)) && !title.matches(KIND) ? THINGS : VALUES;
+  }
+
+  /** Whether most rows have a value of at most a twentieth of the rows. Few categories do. */
+  private static boolean isSpread(Column column) {
+    Map<String, Integer> counts = column.counts();
+    return 2 * column.count(word -> 20L * counts.get(word) > column.filled()) < column.filled();
+  }
+
+  /** Whether nearly all of the first thousand words have a form. */
+  private static boolean has(Column column, String form) {
+    List<String> words = column.dictionary().stream().skip(1).limit(1000).toList();
+    long found = words.stream().filter(Pattern.compile(form).asMatchPredicate()).count();
+    return found > 0 && found >= CellMarks.NUMBERS * words.size();
+  }
+}

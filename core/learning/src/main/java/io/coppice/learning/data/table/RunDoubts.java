@@ -1,0 +1,72 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/** Compares a partner's table with the columns of a run, to find other units and other words. */
+final class RunDoubts {
+
+  /** Another unit, or a misread decimal mark, changes numbers at least by this factor. */
+  private static final double OTHER_UNIT = 9;
+
+  /** Partners differ, but their means are rarely this many deviations apart. */
+  private static final double FAR = 6;
+
+  private static final double MANY_UNKNOWN = 0.05;
+
+  private RunDoubts() {}
+
+  static List<String> of(Table table, List<Feature> columns) {
+    Notes doubts = new Notes();
+    for (Feature feature : columns) {
+      Column column = table.column(feature.name());
+      doubts.addIf(
+          column.role() == Role.PEOPLE,
+          "The run learns from %s, which names people.",
+          column.name());
+      switch (feature) {
+        case Feature.Number number -> compare(number, column.numbers(table.allRows()), doubts);
+        case Feature.Category category -> compare(category, column, doubts);
+      }
+    }
+    return doubts.list();
+  }
+
+  private static void compare(Feature.Number run, double[] numbers, Notes doubts) {
+    if (numbers.length == 0) {
+      doubts.add("%s has no numbers here; all of them count as the run's mean.", run.name());
+      return;
+    }
+    double mean = Arrays.stream(numbers).average().orElseThrow();
+    double square = Arrays.stream(numbers).map(x -> x * x).average().orElseThrow();
+    double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
+    boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
+    if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {
+      doubts.add(
+          "%s: the mean is %s here, and %s in the run. Is that another unit, or another decimal"
+              + " mark?",
+          run.name(), rounded(mean), rounded(run.mean()));
+    }
+  }
+
+  /** Others may read an agent's log, so this shows none of its words. */
+  private static void compare(Feature.Category run, Column column, Notes doubts) {
+    int unknown = column.count(Predicate.not(Set.copyOf(run.composed())::contains));
+    if (unknown > MANY_UNKNOWN * column.size()) {
+      doubts.add(
+          "%s: the run does not know %,d of %,d values. It knows %s.",
+          run.name(), unknown, column.size(), DataSpec.listed(run.values()));
+    }
+  }
+
+  private static String rounded(double number) {
+    return Notation.plain(Moments.rounded(number, 3));
+  }
+}

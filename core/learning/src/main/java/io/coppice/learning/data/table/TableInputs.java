@@ -1,0 +1,201 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.learning.data.Anonymity;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Levels;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Samples;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Samples of a table as inputs of a network, prepared as the run says.
+ *
+ * @param columns of this table, in the order of {@code wanted}
+ * @param inputs for each category and each row of a window, the input of each word of its column;
+ *     null for numbers
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+record TableInputs(
+    Table table,
+    List<Feature> wanted,
+    List<Column> columns,
+    List<List<int[]>> inputs,
+    int[] starts,
+    int length)
+    implements Samples {
+
+  /**
+   * Finds the run's columns in a table.
+   *
+   * @throws DataFormatException if one is missing
+   */
+  static TableInputs of(TableSamples samples, List<Feature> features) {
+    Table table = samples.table();
+    List<Column> columns = new ArrayList<>();
+    List<List<int[]>> inputs = new ArrayList<>();
+    for (Feature feature : features) {
+      if (table.find(feature.name()).isEmpty()) {
+        throw new DataFormatException(
+            "%s has no column %s, which the run needs; it has %s.",
+            table.file(), feature.name(), DataSpec.listed(samples.features()));
+      }
+      Column column = table.column(feature.name());
+      if (samples.dividing().equals(Optional.of(column))) {
+        throw new DataFormatException(
+            "The run learns from %s, so it cannot divide the data.", column.name());
+      }
+      columns.add(column);
+      inputs.add(
+          feature instanceof Feature.Category words
+              ? Collections.nCopies(samples.length(), inputs(words, column, table))
+              : null);
+    }
+    return new TableInputs(table, features, columns, inputs, samples.starts(), samples.length());
+  }
+
+  private static int[] inputs(Feature.Category category, Column column, Table table) {
+    if (!column.hasWords()) {
+      throw new DataFormatException(
+          "%s: %s has too many different words; in the run it is a category of %d.",
+          table.file(), column.name(), category.values().size());
+    }
+    // A search in the list would take a time that tells where in it the words are.
+    Map<String, Integer> inputs = new HashMap<>();
+    List<String> words = category.composed();
+    IntStream.range(0, words.size()).forEach(i -> inputs.putIfAbsent(words.get(i), i));
+    return column.dictionary().stream()
+        .mapToInt(word -> inputs.getOrDefault(word, words.size()))
+        .toArray();
+  }
+
+  @Override
+  public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
+    List<List<int[]>> merged = new ArrayList<>(inputs);
+    for (int f = 0; f < wanted.size(); f++) {
+      if (wanted.get(f) instanceof Feature.Category category) {
+        merged.set(f, new ArrayList<>());
+        // So many numbers may be pseudonyms that nobody has recognised, each with many rows.
+        boolean mayName = columns.get(f).isNumber() && columns.get(f).different() >= Role.MANY;
+        long changed = 0;
+        for (int i = 0; i < length; i++) {
+          int[] found = inputsOf(samples, f, i);
+          int[] moves = moves(found, mayName ? new long[found.length] : persons, category.inputs());
+          merged
+              .get(f)
+              .add(Arrays.stream(inputs.get(f).get(i)).map(input -> moves[input]).toArray());
+          changed += Arrays.stream(found).filter(input -> moves[input] != input).count();
+        }
+        notes.addIf(
+            changed > 0,
+            "%s: too few people may share the word in %,d of its cells. These count as 'other', or as the"
+                + " most frequent word.",
+            category.name(),
+            changed);
+      }
+    }
+    Map<Integer, Levels> levels = levels(samples, persons);
+    notes.addIf(
+        !levels.isEmpty(), "Numbers are rounded to values that at least five people share.");
+    return new Rounded(new TableInputs(table, wanted, columns, merged, starts, length), levels);
+  }
+
+  /** By position in a sample. */
+  private Map<Integer, Levels> levels(int[] samples, long[] persons) {
+    Map<Integer, Levels> levels = new HashMap<>();
+    float[] values = new float[samples.length];
+    int position = 0;
+    for (int f = 0; f < wanted.size(); f++) {
+      if (wanted.get(f) instanceof Feature.Number number) {
+        for (int i = 0; i < length; i++) {
+          for (int s = 0; s < samples.length; s++) {
+            values[s] = number.input(columns.get(f).number(starts[samples[s]] + i));
+          }
+          levels.put(position + i, new Levels(values, persons));
+        }
+      }
+      position += wanted.get(f).inputs() * length;
+    }
+    return levels;
+  }
+
+  @Override
+  public List<BitSet> flags(int[] samples) {
+    return table.columns().stream()
+        .filter(
+            column ->
+                column.areWhole() && column.range().getMin() == 0 && column.range().getMax() == 1)
+        .map(
+            column ->
+                IntStream.range(0, samples.length)
+                    .filter(s -> column.number(starts[samples[s]]) == 1)
+                    .collect(BitSet::new, BitSet::set, BitSet::or))
+        .toList();
+  }
+
+  private int[] inputsOf(int[] samples, int feature, int row) {
+    return Arrays.stream(samples).map(sample -> input(sample, feature, row)).toArray();
+  }
+
+  /** Which input of a category is 1, for a row of a sample's window. */
+  private int input(int sample, int feature, int row) {
+    return inputs.get(feature).get(row)[columns.get(feature).word(starts[sample] + row)];
+  }
+
+  /**
+   * The input that replaces each input. Rare ones become "other". If that is still rare, it joins
+   * the most frequent one. Zeros would not do: the bias minus all words would show these people.
+   */
+  private static int[] moves(int[] found, long[] persons, int inputs) {
+    int other = inputs - 1;
+    int[] before = people(found, persons, inputs);
+    int[] moves =
+        IntStream.range(0, inputs)
+            .map(i -> before[i] < Anonymity.LEAST_PEOPLE ? other : i)
+            .toArray();
+    int[] after =
+        people(Arrays.stream(found).map(input -> moves[input]).toArray(), persons, inputs);
+    if (after[other] >= Anonymity.LEAST_PEOPLE) {
+      return moves;
+    }
+    int largest = IntStream.range(0, inputs).reduce(other, (a, b) -> after[b] > after[a] ? b : a);
+    return Arrays.stream(moves).map(input -> input == other ? largest : input).toArray();
+  }
+
+  /** How many people have each input. */
+  private static int[] people(int[] found, long[] persons, int inputs) {
+    int[] counts = new int[inputs];
+    IntStream.range(0, found.length)
+        .mapToObj(i -> Map.entry(found[i], persons[i]))
+        .distinct()
+        .forEach(one -> counts[one.getKey()]++);
+    return counts;
+  }
+
+  @Override
+  public void copy(int sample, float[] target, int offset) {
+    int to = offset;
+    for (int f = 0; f < wanted.size(); f++) {
+      Column column = columns.get(f);
+      int count = wanted.get(f).inputs() * length;
+      Arrays.fill(target, to, to + count, 0);
+      for (int i = 0; i < length; i++) {
+        if (wanted.get(f) instanceof Feature.Number number) {
+          target[to + i] = number.input(column.number(starts[sample] + i));
+        } else {
+          target[to + input(sample, f, i) * length + i] = 1;
+        }
+      }
+      to += count;
+    }
+  }
+}

@@ -1,0 +1,136 @@
+package io.coppice.learning.data.table;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.format;
+
+import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.PlainYaml;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.constructor.SafeConstructor;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
+import org.yaml.snakeyaml.error.YAMLException;
+
+/**
+ * Options for tables, from {@value #FILE} beside them. So agents, demo and checks all use the same
+ * ones. Most are for files whose layout Coppice does not find out by itself.
+ *
+ * @param label name of the column with the classes
+ * @param ignore columns to leave out
+ * @param together a column that names people or things
+ * @param keep columns that are features, although they look like names, dates or row numbers
+ * @param window rows of a time series that make one sample; 1 if every row is one
+ * @param stride rows from one window to the next
+ * @param gaps cells that mean a missing value
+ * @param ranges limits that make classes of a label with numbers; in ascending order
+ * @param encoding of text files
+ * @param separator between cells
+ * @param decimal the decimal mark
+ * @param header whether the first line names the columns
+ */
+public record TableOptions(
+    Optional<String> label,
+    List<String> ignore,
+    Optional<String> together,
+    List<String> keep,
+    Integer window,
+    Integer stride,
+    List<String> gaps,
+    List<Double> ranges,
+    Optional<String> encoding,
+    Optional<String> separator,
+    Optional<String> decimal,
+    Optional<Boolean> header) {
+
+  static final String FILE = "data.yaml";
+
+  private static final ObjectMapper MAPPER = new ObjectMapper().registerModule(new Jdk8Module());
+
+  /** Jackson passes null for keys that the file lacks. */
+  public TableOptions {
+    ignore = all(ignore);
+    keep = all(keep);
+    gaps = all(gaps);
+    ranges = all(ranges);
+    window = Objects.requireNonNullElse(window, 1);
+    stride = Objects.requireNonNullElse(stride, window);
+    separator = separator.map(mark -> mark.equals("tab") ? "\t" : mark);
+    checkArgument(window >= 1 && stride >= 1, "window and stride must be at least 1.");
+    checkArgument(
+        ranges.equals(ranges.stream().sorted().distinct().toList()),
+        "ranges must be in ascending order.");
+    checkArgument(
+        separator.orElse(",").length() == 1,
+        "separator must be a single character or the word tab.");
+    checkArgument(decimal.orElse(".").matches("[.,]"), "decimal must be \".\" or \",\".");
+    String charset = encoding.orElse("UTF-8");
+    checkArgument(
+        Charset.forName(charset, null) != null,
+        "There is no encoding %s; write UTF-8, Windows-1252 or UTF-16.",
+        charset);
+  }
+
+  private static <T> List<T> all(List<T> items) {
+    return items == null ? List.of() : items.stream().filter(Objects::nonNull).toList();
+  }
+
+  Optional<Notation> notation() {
+    return decimal.map(mark -> mark.equals(".") ? Notation.POINT : Notation.COMMA);
+  }
+
+  /**
+   * Reads the options in a directory; the defaults if there are none.
+   *
+   * @param label a column with the classes that somebody has chosen; it counts more
+   * @throws DataFormatException if the file is malformed
+   */
+  public static TableOptions in(Path directory, Optional<String> label) {
+    Path file = directory.resolve(FILE);
+    try (InputStream in =
+        Files.exists(file) ? Files.newInputStream(file) : InputStream.nullInputStream()) {
+      Object content = new Yaml(new SafeConstructor(PlainYaml.options())).load(in);
+      ObjectNode entries =
+          MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
+      label.ifPresent(name -> entries.put("label", name));
+      return MAPPER.readValue(Notation.composed(entries.toString()), TableOptions.class);
+    } catch (JsonMappingException e) {
+      throw new DataFormatException(e, "%s: %s", file, problem(e));
+    } catch (YAMLException e) {
+      String line =
+          e instanceof MarkedYAMLException at ? ":" + (at.getProblemMark().getLine() + 1) : "";
+      throw new DataFormatException(
+          e, "%s%s cannot be read as YAML: %s.", file, line, PlainYaml.problem(e));
+    } catch (IOException e) {
+      throw DataFormatException.unreadable(file.toString(), e);
+    } catch (IllegalArgumentException e) {
+      throw new DataFormatException(e, "%s must hold options, such as 'label: species'.", file);
+    }
+  }
+
+  private static String problem(JsonMappingException wrong) {
+    if (wrong.getPath().isEmpty()) { // from the constructor
+      return wrong.getCause().getMessage();
+    }
+    String key = wrong.getPath().getFirst().getFieldName();
+    return wrong instanceof UnrecognizedPropertyException
+        ? format(
+            "There is no option %s; choose from label, ignore, together, keep, window, stride,"
+                + " gaps, ranges, encoding, separator, decimal, header.",
+            key)
+        : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
+  }
+}
