@@ -69,6 +69,8 @@ def unsupported(run: Record) -> Iterator[str]:
     """What Coppice's own agents can do, but this package cannot."""
     decisions = run["pruning"]["decisions"]
     encodings = {run["encoding"][part] for part in ("delta", "importance", "aggregate")}
+    if run.get("algorithm") not in (None, "fedavg", "dpsgd"):
+        yield f"this package does not have the algorithm {run['algorithm']}"
     if not run["model"]:
         yield "it has a network of Coppice; define it with --model and the file that coppice.save has written"
     if run["initialPruning"]:

@@ -14,7 +14,7 @@ MOST_VOID_ROUNDS = 3  # in a row; then a private run opens no more
 # Schemas come from the relay, which may be newer. Every new field of a definition is optional; these are today's.
 KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
     "TrainingRun": "initialPruning shardValues checkpointEvery initialSeed start signatures trustedKeys privacy model"
-                   " data",
+                   " data algorithm",
     "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights",
     "Participation": "participants",
     "PruningPolicy": "maxDensity importance targetDensity decisions importanceShare targetCost",

@@ -2,11 +2,11 @@ package io.coppice.agent;
 
 import io.coppice.audit.Owner;
 import io.coppice.learning.data.table.Outline;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;
-import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
@@ -46,7 +46,7 @@ public final class AgentProgram extends Program {
 
   @Mixin private ConsentOption consent;
 
-  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + SumRules.LEAST_SAMPLES)
+  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + Consent.LEAST_SAMPLES)
   private int samples;
 
   /** What an agent can demand of runs. */
@@ -92,7 +92,7 @@ public final class AgentProgram extends Program {
     slot = Optional.ofNullable(slots).map(this::takeSlot);
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
     cluster.forAgent(name);
-    Consent given = consent.read().withSamples(Math.max(samples, SumRules.LEAST_SAMPLES));
+    Consent given = consent.read().withSamples(Math.max(samples, Consent.LEAST_SAMPLES));
     AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
     Budget.Limit limit = UserError.reading("--max-epsilon", () -> Budget.Limit.parse(maxEpsilon));
     Path spent =

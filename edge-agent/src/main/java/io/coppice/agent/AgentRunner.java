@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;

@@ -4,22 +4,27 @@ import io.coppice.audit.Owner;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
-import io.coppice.learning.training.InitialPruner;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
 import io.coppice.run.Fault;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
-import io.coppice.run.model.RunModel;
 import io.coppice.run.model.SharedFollower;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.StartModel;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
@@ -49,7 +54,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CancellationException;
 import java.util.function.Supplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
@@ -67,9 +71,6 @@ public final class EdgeAgent extends Supervised.Work {
   private static final Logger LOG = LoggerFactory.getLogger(EdgeAgent.class);
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
   private static final Duration POLL = Duration.ofMillis(200);
-
-  /** After this share of the deadline of initial pruning, the device's speed is known. */
-  private static final double TRIAL_SHARE = 0.05;
 
   /** What the agent is doing. */
   public enum Phase {
@@ -100,7 +101,11 @@ public final class EdgeAgent extends Supervised.Work {
 
   private TransactionalWriter writer;
   private SharedFollower follower;
-  private LocalWork work;
+  private ClientWork work;
+  private CostModel cost;
+
+  /** Null until the agent evaluates. */
+  private Evaluator evaluator;
 
   /** What a round costs on this device; null if it was not measured. */
   private CostProfile profile;
@@ -173,18 +178,6 @@ public final class EdgeAgent extends Supervised.Work {
     return Optional.ofNullable(slowness);
   }
 
-  private void tooSlow(int round, String what, Object... arguments) {
-    String sentence =
-        "This device is too slow for %s of run %s, whose deadline is %s: %s."
-            .formatted(
-                Figures.round(round),
-                run.id(),
-                Figures.duration(limit.deadline()),
-                what.formatted(arguments));
-    slowness = slowness == null ? sentence : slowness;
-    LOG.warn(sentence);
-  }
-
   /** Why the run does not take this agent, in one sentence; empty if it does. */
   @Override
   public Optional<String> refusal() {
@@ -229,13 +222,12 @@ public final class EdgeAgent extends Supervised.Work {
       profile = measure();
       metrics.measured(run.layout(), profile);
     }
-    CostModel cost =
-        profile == null ? run.cost() : run.cost("measured by " + identity.agentId(), profile);
+    cost = profile == null ? run.cost() : run.cost("measured by " + identity.agentId(), profile);
     try (TransactionalWriter openWriter =
             new TransactionalWriter(
                 log.cluster(), transactionalId(), run.id(), UploadTime.of(run, link));
         SharedFollower openFollower = device.follow(log, run, new Watcher());
-        LocalWork openWork = new LocalWork(run, identity.agentId(), data, device, cost)) {
+        ClientWork openWork = run.algorithm().client(run, identity.agentId(), data, device)) {
       writer = openWriter;
       follower = openFollower;
       work = openWork;
@@ -260,13 +252,21 @@ public final class EdgeAgent extends Supervised.Work {
       if (isOver() && unevaluated != null) {
         evaluate(unevaluated);
       }
+    } finally {
+      device.free(run);
+      if (evaluator != null) {
+        evaluator.close();
+        evaluator = null;
+      }
     }
   }
 
   /** Other agents may know a network that this one cannot compute. */
   private void checkNetwork() {
     try {
-      run.architecture();
+      if (run.algorithm().trainsNetwork()) {
+        run.architecture();
+      }
     } catch (IllegalArgumentException e) {
       throw new RefusedException(AbsenceReason.NETWORK, e.getMessage());
     }
@@ -339,14 +339,14 @@ public final class EdgeAgent extends Supervised.Work {
       identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
       // The run's classes may leave out all but a few.
       AgentData fitted =
-          own.fit(
-              run, people -> refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(people)));
+          run.algorithm()
+              .prepare(
+                  run,
+                  own,
+                  people -> refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(people)));
       if (run.hasDifferentialPrivacy()) {
-        // Noise does not hide a refusal, so none may depend on the values of records.
-        LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
-      } else if (run.isPrivate()) {
 
-        refuseIf(AbsenceReason.DATA, Consent.scalingFault(fitted.train(), run.definition()));
+        LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
       }
       fitted.train().notes().forEach(note -> LOG.warn("run {}: {}", run.id(), note));
       return fitted;
@@ -447,79 +447,89 @@ public final class EdgeAgent extends Supervised.Work {
   private void trainAndSubmit() throws InterruptedException {
     RoundOpened round = open;
     RunModel model = follower.model().orElseThrow();
-    Optional<ClientUpdate> update =
-        round.getRound() == RunDefinition.INITIAL_PRUNING_ROUND
-            ? work.pruneInitially(model, this::report, this::continuesPruning)
-            : Optional.of(work.train(model, round.getImportance(), limit));
+    Turn turn = new Turn(round.getRound());
+    Optional<ClientUpdate> update = work.compute(model, turn);
     if (update.isPresent() && !stopped) {
       long start = System.nanoTime();
       submit(update.get());
-      limit.uploaded(LocalWork.secondsSince(start));
+      limit.uploaded(ClientUpdate.secondsSince(start));
       submittedRound = round.getRound();
-      checkSpeed(update.get());
+      if (limit.elapsed() > limit.deadline()) {
+        turn.tooSlow("its update took " + Figures.duration(limit.elapsed()));
+      }
     }
   }
 
-  private void checkSpeed(ClientUpdate update) {
-    int all = run.definition().getTraining().getLocalSteps();
-    if (update.round() >= 0 && work.steps() < all) {
-      String needed = Figures.duration(update.trainSeconds() * all / work.steps());
-      tooSlow(
-          update.round(),
-          "it trained %d of %d steps; all would take %s",
-          work.steps(),
-          all,
-          needed);
-    } else if (limit.elapsed() > limit.deadline()) {
-      tooSlow(update.round(), "its update took %s", Figures.duration(limit.elapsed()));
-    }
-  }
+  /** One round, as the algorithm sees it. */
+  private final class Turn implements ClientWork.Turn {
 
-  /**
-   * A device that would not finish initial pruning in time joins again to tell its speed. It
-   * continues until the coordinator asks a faster one, or until time runs out.
-   */
-  private boolean continuesPruning(int localRound, double seconds) {
-    int steps = run.definition().getTraining().getLocalSteps();
-    double roundSeconds = seconds / localRound / InitialPruner.STEPS * steps;
-    if (profile == null
-        && seconds > TRIAL_SHARE * limit.deadline()
-        && !run.prunesInTime(roundSeconds)) {
+    private final int round;
+
+    Turn(int round) {
+      this.round = round;
+    }
+
+    @Override
+    public double deadline() {
+      return limit.deadline();
+    }
+
+    @Override
+    public boolean allows(double seconds) {
+      return limit.allows(seconds);
+    }
+
+    @Override
+    public boolean isAsked() {
+      try {
+        follower.poll(Duration.ZERO);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+      return !stopped && EdgeAgent.this.isAsked() && open.getRound() == round;
+    }
+
+    @Override
+    public CostModel cost() {
+      return cost;
+    }
+
+    @Override
+    public void tooSlow(String what) {
+      String sentence =
+          "This device is too slow for %s of run %s, whose deadline is %s: %s."
+              .formatted(Figures.round(round), run.id(), Figures.duration(deadline()), what);
+      slowness = slowness == null ? sentence : slowness;
+      LOG.warn(sentence);
+    }
+
+    @Override
+    public boolean publishSpeed(double roundSeconds) {
+      if (profile != null) {
+        return false;
+      }
       List<Double> none = Collections.nCopies(run.layout().prunable().size(), 0.0);
       profile = new CostProfile(roundSeconds, none, link.bytesPerSecond());
-      tooSlow(
-          RunDefinition.INITIAL_PRUNING_ROUND,
-          "a local round takes %s, so it offers the work to others",
-          Figures.duration(seconds / localRound));
       join();
+      return true;
     }
-    try {
-      follower.poll(Duration.ZERO);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+
+    @Override
+    public void report(SpecificRecord metric) {
+      EdgeAgent.this.report(metric);
     }
-    if (stopped || !isAsked() || open.getRound() >= 0) {
-      throw new CancellationException("Initial pruning was cancelled.");
-    }
-    boolean hasTime = limit.allows(seconds);
-    if (!hasTime) {
-      tooSlow(open.getRound(), "it ends after %d local rounds", localRound);
-    }
-    return hasTime;
   }
 
   private UpdateRecords records(ClientUpdate update) {
     PrivateKey key = identity.key().pair().getPrivate();
     RunModel model = follower.model().orElseThrow();
     basis.setMask(model.published().getDigest());
+    UpdateEncoder encoder = new UpdateEncoder(run, identity.agentId(), basis, key);
     if (!run.isPrivate()) {
-      return update.toRecords(run, identity.agentId(), basis, key);
+      return encoder.open(update);
     }
-    return update.toRecords(
-        run,
-        identity.agentId(),
-        basis,
-        key,
+    return encoder.blinded(
+        update,
         new Blinder(run, keepers, update.round(), identity.agentId()),
         StartModel.digest(model.published(), model.parameters()));
   }
@@ -571,7 +581,15 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void evaluate(FoldedRound round) {
-    RoundEvaluated result = work.evaluate(round);
+    if (evaluator == null) {
+      evaluator = new Evaluator(run.architecture(), run.loss());
+    }
+    long start = System.nanoTime();
+    Evaluation found =
+        evaluator.evaluate(round.after(), round.mask(), data.holdOut().orElseThrow());
+    RoundEvaluated result =
+        EvaluationRecords.toLog(
+            run, round.round(), identity.agentId(), found, round.mask().density(), start);
     report(result);
     metrics.evaluated(result);
   }
@@ -604,7 +622,7 @@ public final class EdgeAgent extends Supervised.Work {
         case LedgerEvent.Opened(var opened) -> {
           open = opened;
           limit.opened(opened);
-          if (opened.getRound() == RunDefinition.INITIAL_PRUNING_ROUND) {
+          if (RunDefinition.isProposal(opened.getRound())) {
             submittedRound = Integer.MIN_VALUE; // each opening forgets the earlier attempts
           }
         }
@@ -663,7 +681,7 @@ public final class EdgeAgent extends Supervised.Work {
     public void folded(FoldedRound folded) {
       basis.setDeltas(folded.deltas());
       int round = folded.round();
-      work.folded(folded);
+      work.folded(round, folded.before(), folded.mask());
       metrics.folded(round, folded.mask().density());
       if (phase != Phase.CATCHING_UP
           && run.definition().getEvaluation().getMode() == EvaluationMode.FEDERATED

@@ -2,6 +2,7 @@ package io.coppice.agent;
 
 import io.coppice.audit.Owner;
 import io.coppice.learning.data.table.Outline;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;

@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
 import io.coppice.learning.model.ParameterTensor;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.AbsenceReason;
 import java.util.HashMap;
@@ -60,7 +61,8 @@ public final class RunMemory {
   public static long megabytes(RunDefinition run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
     long batch = Math.max(4, run.definition().getTraining().getBatchSize());
-    long bytes = 4 * MB + 16 * batch * run.architecture().stack().activations();
+    long activations = run.isComputable() ? run.architecture().stack().activations() : 0;
+    long bytes = 4 * MB + 16 * batch * activations;
     for (ParameterTensor tensor : run.layout().tensors()) {
       List<Integer> shape = tensor.shape();
       bytes += tensor.size() * (perParameter + (shape.size() > 2 ? 28 : 0));

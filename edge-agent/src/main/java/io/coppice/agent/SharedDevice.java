@@ -5,6 +5,7 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
+import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.RunFollower;
@@ -30,7 +31,7 @@ import java.util.function.Supplier;
  * caches: the others wait. A trainer's buffers are several times the model, so there are only as
  * many trainers as agents that compute.
  */
-public final class SharedDevice {
+public final class SharedDevice implements Device {
 
   /** Long enough for a small network to be measured many times. */
   private static final Duration MEASURING_TIME = Duration.ofMillis(2500);
@@ -98,8 +99,8 @@ public final class SharedDevice {
     return followers.follow(log, run, listener);
   }
 
-  /** Computes as soon as there is a place. */
-  <V> V compute(Supplier<V> work) throws InterruptedException {
+  @Override
+  public <V> V compute(Supplier<V> work) throws InterruptedException {
     places.acquire();
     try {
       return work.get();
@@ -119,8 +120,9 @@ public final class SharedDevice {
     return places.availablePermits() > 0 && System.nanoTime() - lastUse > REST.toNanos();
   }
 
-  /** Trains as soon as there is a place. */
-  <V> V train(RunDefinition run, Function<LocalTrainer, V> work) throws InterruptedException {
+  @Override
+  public <V> V train(RunDefinition run, Function<LocalTrainer, V> work)
+      throws InterruptedException {
     Shape shape = new Shape(run);
     return compute(
         () -> {
@@ -143,7 +145,9 @@ public final class SharedDevice {
 
   /** Frees the idle trainers of a network. In a series of runs, each has another one. */
   void free(RunDefinition run) {
-    idle.remove(new Shape(run));
+    if (run.isComputable()) {
+      idle.remove(new Shape(run));
+    }
   }
 
   /**

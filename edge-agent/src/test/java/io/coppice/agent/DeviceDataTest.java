@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.Dataset;
+import io.coppice.run.AgentData;
 import io.coppice.run.user.UserError;
 import io.coppice.testing.Repository;
 import java.io.IOException;

@@ -3,18 +3,21 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.model.FoldedRound;
-import io.coppice.run.model.RunModel;
 import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.Signatures;
 import java.security.KeyPair;
+import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Test;
+import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -22,7 +25,8 @@ class LocalWorkTest {
 
   private final KeyPair key = Signatures.newKeyPair();
   private RunDefinition run;
-  private LocalWork work;
+  private ClientWork work;
+  private final List<String> complaints = new ArrayList<>();
 
   private void begin(String privacy) {
     RunDraft draft =
@@ -32,7 +36,7 @@ class LocalWorkTest {
             (draft.isPrivate() ? LocalPartners.join(draft, _ -> key) : draft).complete().build(),
             0);
     AgentData data = AgentData.of(CostProfiler.randomSamples(run.architecture(), 60));
-    work = new LocalWork(run, "agent", data, new SharedDevice(1), run.cost());
+    work = run.algorithm().client(run, "agent", data, new SharedDevice(1));
   }
 
   /** Trains with a mask that asks for losses. */
@@ -41,11 +45,46 @@ class LocalWorkTest {
     published.setProbeDensity(0.5);
     Mask mask = Mask.full(run.layout());
     float[] model = run.initialParameters();
-    RoundClosed before = new RoundClosed();
-    before.setRound(round - 1);
-    work.folded(new FoldedRound(before, mask, model, model, null, null, List.of(), null, null));
-    return work.train(
-        new RunModel(round - 1, published, mask, model), false, new TimeLimit(() -> 0));
+    work.folded(round - 1, model, mask);
+    return work.compute(new RunModel(round - 1, published, mask, model), new NoTimeLeft())
+        .orElseThrow();
+  }
+
+  private final class NoTimeLeft implements ClientWork.Turn {
+    @Override
+    public double deadline() {
+      return 0;
+    }
+
+    @Override
+    public boolean allows(double seconds) {
+      return false;
+    }
+
+    @Override
+    public boolean isAsked() {
+      return true;
+    }
+
+    @Override
+    public CostModel cost() {
+      return run.cost();
+    }
+
+    @Override
+    public void tooSlow(String what) {
+      complaints.add(what);
+    }
+
+    @Override
+    public boolean publishSpeed(double roundSeconds) {
+      throw new AssertionError("A usual round publishes no speed.");
+    }
+
+    @Override
+    public void report(SpecificRecord metric) {
+      throw new AssertionError("A usual round reports nothing.");
+    }
   }
 
   @ParameterizedTest
@@ -57,10 +96,11 @@ class LocalWorkTest {
     assertThat(train(1).probe().isPresent()).isEqualTo(hasLosses);
   }
 
-  @Test
-  void aRoundWithNoiseDoesNotMakeTheDeviceLookSlow() throws InterruptedException {
-    begin("privacy.epsilon=8");
+  @ParameterizedTest
+  @CsvSource({"privacy=false, 1", "privacy=true, 0", "privacy.epsilon=8, 0"})
+  void onlyOpenRoundsAreCutShort(String privacy, int expected) throws InterruptedException {
+    begin(privacy);
     train(0);
-    assertThat(work.steps()).isEqualTo(run.definition().getTraining().getLocalSteps());
+    assertThat(complaints).hasSize(expected);
   }
 }

@@ -6,11 +6,12 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
-import io.coppice.learning.training.LocalTrainer;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.model.RunModel;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.RecordPrivacy;
@@ -76,8 +77,12 @@ class MembershipAttackTest {
             .subset(IntStream.range(0, withRecord ? OTHERS + 1 : OTHERS).toArray());
     MaskPublished published = new MaskPublished();
     RunModel model = new RunModel(0, published, Mask.full(run.layout()), new float[size]);
-    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), 1);
-    return RecordWork.train(run, model, data, trainer).delta();
+    try (ClientWork work =
+        run.algorithm().client(run, "agent", AgentData.of(data), new SharedDevice(1))) {
+      return work.compute(model, null).orElseThrow().values().floats();
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
   }
 
   private float[] values(IntegerSum sum) {

@@ -6,7 +6,9 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.RandomMask;
 import io.coppice.learning.pruning.LargestImportance;
+import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.Values;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.Basis;
@@ -109,16 +111,17 @@ class UploadBytesTest {
             100,
             0.5,
             0.25,
-            new float[mask.activeParameters()],
+            new Values.Mean(new float[mask.activeParameters()]),
             reconfiguration ? Optional.of(importance(mask, share)) : Optional.empty(),
             Optional.empty(),
             Optional.empty());
     UpdateRecords records =
-        update.toRecords(
-            run,
-            AGENT,
-            new Basis(DIGEST, DIGEST, DIGEST, DIGEST, 0, DIGEST),
-            Signatures.newKeyPair().getPrivate());
+        new UpdateEncoder(
+                run,
+                AGENT,
+                new Basis(DIGEST, DIGEST, DIGEST, DIGEST, 0, DIGEST),
+                Signatures.newKeyPair().getPrivate())
+            .open(update);
     LogSerdes serdes = new LogSerdes(new FirstSchema());
     long sent = bytes(run.id(), serdes.submissions.serialize("submissions", records.submission()));
     long payload = 0;

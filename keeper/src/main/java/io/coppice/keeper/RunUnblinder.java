@@ -6,7 +6,6 @@ import io.coppice.audit.Owner.Objection;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
@@ -316,8 +315,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
             .build();
     return UpdateRecords.of(
         run,
-        UpdateShape.of(
-            run, follower.fold().mask(follower.fold().maskVersion()), opened.getImportance()),
+        run.shape(named.getRound(), follower.fold().mask(follower.fold().maskVersion())),
         statement,
         (kind, shard, from, count) -> unblinder.part(kind, shard, count),
         Optional.of(identity.key().getPrivate()));

@@ -4,7 +4,6 @@ import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
@@ -126,7 +125,7 @@ final class WrittenRun implements AutoCloseable {
                         new Contributor(
                             id, weights.getOrDefault(id, 100L), ByteBuffer.allocate(32)))
                 .toList(),
-            UpdateShape.of(run, mask, state.progress().getImportance()),
+            run.shape(state.round(), mask),
             all ? now() : Instant.ofEpochMilli(state.progress().getDeadlineAt()),
             mask.getDigest(),
             NONE,

@@ -300,7 +300,7 @@ final class RunPublisher extends RunWorker {
   public void folded(FoldedRound folded) {
     int round = folded.round();
     try (RunContext _ = RunContext.of(run.id(), round)) {
-      if (round == RunDefinition.INITIAL_PRUNING_ROUND) {
+      if (RunDefinition.isProposal(round)) {
         due = new Due(folded.closed(), folded.proposed(), null, null);
       } else if (run.newMaskAfter(round)) {
         due = decide(folded);

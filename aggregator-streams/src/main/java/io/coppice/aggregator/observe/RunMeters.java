@@ -1,5 +1,6 @@
 package io.coppice.aggregator.observe;
 
+import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunProgress;
@@ -81,13 +82,7 @@ final class RunMeters implements AutoCloseable {
   }
 
   private long deadlineMillis(int ofRound) {
-    return definition
-        .map(
-            run ->
-                ofRound < 0 && run.getInitialPruning() != null
-                    ? run.getInitialPruning().getDeadlineMillis()
-                    : run.getParticipation().getDeadlineMillis())
-        .orElse(0L);
+    return definition.map(run -> RunDefinition.deadlineMillis(run, ofRound)).orElse(0L);
   }
 
   void progressed(RunProgress progress, long now) {

@@ -16,7 +16,6 @@ import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.settings.Rules;
-import io.coppice.run.settings.SumRules;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.LedgerEntry;
@@ -304,7 +303,7 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     if (find(runId).isPresent()) {
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
-    Optional<String> fault = Rules.fault(run).or(() -> SumRules.fault(run));
+    Optional<String> fault = Rules.fault(run).or(() -> Rules.refusal(run));
     if (fault.isPresent()) {
       throw unusable(RejectReason.MALFORMED, "%s", fault.get());
     }

@@ -14,12 +14,13 @@ import io.coppice.run.ledger.Admission;
 import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
+import io.coppice.run.ledger.Outliers;
 import io.coppice.run.ledger.Participant;
 import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.PrunerChoice;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
@@ -53,10 +54,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.apache.kafka.common.utils.Utils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -90,18 +91,6 @@ final class RunCoordinator {
 
   /** With larger weights, a mean of many updates would not be exact. */
   private static final long MOST_SAMPLES = 1 << 29;
-
-  /** With fewer updates, nobody knows which one is unusual. */
-  private static final int LEAST_COMPARED = 3;
-
-  /** An update may be this many times as long as the median. */
-  private static final double MOST_OF_MEDIAN = 10;
-
-  /**
-   * An update may always be as long as gradients of this length make it. When most agents have
-   * learned their data, the others' updates are much longer.
-   */
-  private static final double MOST_GRADIENT = 3;
 
   interface Ledger {
     void write(LedgerEntry entry, long at);
@@ -218,9 +207,9 @@ final class RunCoordinator {
     opening.ifPresent(opened -> append(opened, at));
   }
 
-  /** Whether initial pruning is still to be done. */
+  /** Whether the run still waits for a proposed mask. */
   private boolean isBeforeRounds() {
-    return state.lastClosedRound() < RunDefinition.INITIAL_PRUNING_ROUND;
+    return RunDefinition.isProposal(state.lastClosedRound() + 1);
   }
 
   private String nextPruner() {
@@ -256,7 +245,7 @@ final class RunCoordinator {
         close(reason, contributors(), at);
       }
     } else if (progress.getDue() && !enough && !state.isStopped()) {
-      if (state.round() == RunDefinition.INITIAL_PRUNING_ROUND) {
+      if (RunDefinition.isProposal(state.round())) {
         rejectIncomplete(at);
         forgetAttempts();
         pruners.missedDeadline(progress.getAsked());
@@ -295,43 +284,11 @@ final class RunCoordinator {
         reject(contributor.getAgentId(), RejectReason.OTHER_START, detail, at);
       }
     }
-    rejectTooLarge(at);
+    Map<String, Double> norms =
+        contributors().stream().collect(Collectors.toMap(Contributor::getAgentId, this::norm));
+    Outliers.of(norms, run.limits(state.round()))
+        .forEach((agentId, detail) -> reject(agentId, RejectReason.TOO_LARGE, detail, at));
     return state.progress().getAdmitted() >= state.quorum();
-  }
-
-  /**
-   * Rejects updates that are far larger than most. A single one could ruin the model. In private
-   * runs the range of values does that.
-   */
-  private void rejectTooLarge(long at) {
-    List<Contributor> contributors = contributors();
-    if (contributors.size() < LEAST_COMPARED) {
-      return;
-    }
-    double median =
-        contributors.stream()
-            .mapToDouble(this::norm)
-            .sorted()
-            .skip(contributors.size() / 2)
-            .findFirst()
-            .orElseThrow();
-    double path = run.learningRate(state.round()) * run.definition().getTraining().getLocalSteps();
-    double most = Math.max(MOST_OF_MEDIAN * median, MOST_GRADIENT * path);
-    for (Contributor contributor : contributors) {
-      if (norm(contributor) > most) {
-        reject(
-            contributor.getAgentId(),
-            RejectReason.TOO_LARGE,
-            String.format(
-                Locale.ROOT,
-                "The update is too large: its norm is %.3g, and at most %.3g is allowed; the median of"
-                    + " this round is %.3g.",
-                norm(contributor),
-                most,
-                median),
-            at);
-      }
-    }
   }
 
   private double norm(Contributor contributor) {
@@ -397,7 +354,7 @@ final class RunCoordinator {
         state.closing(
             reason,
             contributors,
-            UpdateShape.of(run, mask, progress.getImportance()),
+            run.shape(state.round(), mask),
             Instant.ofEpochMilli(closedAt),
             mask.getDigest(),
             aggregatesDigest(),
@@ -690,7 +647,7 @@ final class RunCoordinator {
   }
 
   private Admission admission() {
-    return new Admission(run, mask, state.round(), state.progress().getImportance());
+    return new Admission(run, mask, state.round());
   }
 
   // Aggregates

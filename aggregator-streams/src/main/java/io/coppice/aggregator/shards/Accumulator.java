@@ -1,8 +1,10 @@
 package io.coppice.aggregator.shards;
 
+import io.coppice.aggregator.state.Reference;
 import io.coppice.run.ledger.ShardSum;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.RoundClosed;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -14,21 +16,25 @@ import java.util.Set;
  */
 final class Accumulator {
 
-  private final boolean blinded;
+  private final Reference like;
   private final ShardSum sum;
   private final List<Long> offsets = new ArrayList<>();
   private final Set<String> agents = new HashSet<>();
 
   /** A sum of records like this one. */
   Accumulator(Summand first) {
-    this.blinded = first.reference().getBlinded();
-    this.sum = ShardSum.of(first.shard().kind(), first.reference().getValueCount(), blinded);
+    this.like = first.reference();
+    this.sum =
+        like.getExact()
+            ? ShardSum.exact(like.getValueCount())
+            : ShardSum.of(first.shard().kind(), like.getValueCount(), like.getBlinded());
   }
 
   /** Whether a summand fits the others, and is the first of its sender. */
   boolean takes(Summand summand) {
     return sum.size() == summand.reference().getValueCount()
-        && blinded == summand.reference().getBlinded()
+        && like.getExact() == summand.reference().getExact()
+        && like.getBlinded() == summand.reference().getBlinded()
         && !agents.contains(summand.reference().getAgentId());
   }
 
@@ -43,7 +49,11 @@ final class Accumulator {
     agents.add(summand.reference().getAgentId());
   }
 
-  float[] result(RoundClosed closed) {
+  int size() {
+    return sum.size();
+  }
+
+  ByteBuffer result(RoundClosed closed) {
     return sum.result(closed);
   }
 

@@ -28,7 +28,8 @@ final class Attempt {
         && claims.getWeight() == other.getWeight()
         && claims.getDeltaShards() == other.getDeltaShards()
         && claims.getImportanceShards() == other.getImportanceShards()
-        && claims.getBlinded() == other.getBlinded();
+        && claims.getBlinded() == other.getBlinded()
+        && claims.getExact() == other.getExact();
   }
 
   boolean has(ShardId shard) {

@@ -10,7 +10,6 @@ import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.state.Reference;
 import io.coppice.run.Fault;
-import io.coppice.run.LogTensors;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.PartitionShards;
@@ -243,7 +242,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
                 shard.getValueCount(),
                 ContentDigest.ofBytes(shard.getValues()),
                 ShardValues.isBlinded(shard.getEncoding()),
-                values.squares()));
+                values.squares(),
+                ShardValues.isExact(shard)));
     OpenRound round = openRounds.get(summand.round());
     if (round != null
         && round
@@ -278,7 +278,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             fault.map(Fault::reason).orElse(null),
             fault.map(Fault::detail).orElse(""),
             ShardValues.isBlinded(shard.getEncoding()),
-            complete.map(Attempt::squares).orElse(0.0));
+            complete.map(Attempt::squares).orElse(0.0),
+            ShardValues.isExact(shard));
     context.forward(
         new Record<>(shard.getRunId().getBytes(UTF_8), checked, message.timestamp()), CHECKS);
   }
@@ -427,7 +428,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       List<Summand> parts,
       Accumulator sum,
       long totalWeight) {
-    float[] result = sum.result(closed);
+
     AggregateShard aggregate =
         new AggregateShard(
             id.runId(),
@@ -439,8 +440,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
                 ? closed.getDeltaShards()
                 : closed.getImportanceShards(),
             closed.getEncoding(),
-            result.length,
-            LogTensors.encoding(closed.getEncoding()).encode(result, 0, result.length),
+            sum.size(),
+            sum.result(closed),
             totalWeight,
             parts.stream()
                 .map(s -> new Contribution(s.reference().getAgentId(), s.offset()))

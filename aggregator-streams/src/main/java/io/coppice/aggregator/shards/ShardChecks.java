@@ -132,14 +132,8 @@ public final class ShardChecks {
   }
 
   private static Optional<Fault> encoded(UpdateShard shard) {
-    boolean delta = shard.getKind() == ShardKind.DELTA;
-    if (shard.getEncoding() == (delta ? TensorEncoding.INT64 : TensorEncoding.INT32)) {
-      return fault(
-          RejectReason.MALFORMED,
-          "Blinded %s in %s, not %s.",
-          delta ? "deltas are" : "importance is",
-          delta ? TensorEncoding.INT32 : TensorEncoding.INT64,
-          shard.getEncoding());
+    if (shard.getKind() == ShardKind.IMPORTANCE && shard.getEncoding() == TensorEncoding.INT32) {
+      return fault(RejectReason.MALFORMED, "Blinded importance is in INT64, not INT32.");
     }
     int count = shard.getValueCount();
     Encoding encoding = LogTensors.encoding(shard.getEncoding());

@@ -576,7 +576,8 @@ class RoundCoordinatorTest {
             fault,
             fault == null ? "" : "It is so.",
             false,
-            0.0));
+            0.0,
+            false));
   }
 
   private <T extends SpecificRecord> void send(Topic topic, RecordSerde<T> serde, T record) {

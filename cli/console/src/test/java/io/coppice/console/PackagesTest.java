@@ -1,27 +1,44 @@
 package io.coppice.console;
 
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.coppice.run.RunDefinition;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The console uses all modules of the product, so this test sees them all. */
 class PackagesTest {
 
+  private static final JavaClasses PRODUCT =
+      new ClassFileImporter()
+          .withImportOption(new ImportOption.DoNotIncludeTests())
+          .withImportOption(location -> !location.contains("-tests.jar"))
+          .importPackages("io.coppice");
+
+  @Test
+  void nothingNamesTheTrainingAlgorithms() {
+    for (String algorithm : List.of("..algorithm.fedavg..", "..algorithm.dpsgd..")) {
+      noClasses()
+          .that()
+          .resideOutsideOfPackage(algorithm)
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage(algorithm)
+          .check(PRODUCT);
+    }
+  }
+
   @Test
   void packagesFormNoCycle() {
-    var product =
-        new ClassFileImporter()
-            .withImportOption(new ImportOption.DoNotIncludeTests())
-            .withImportOption(location -> !location.contains("-tests.jar"))
-            .importPackages("io.coppice");
-    assertThat(product.contain(RunDefinition.class)).as("other modules are read").isTrue();
-    slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(product);
+    assertThat(PRODUCT.contain(RunDefinition.class)).as("other modules are read").isTrue();
+    slices().matching("io.coppice.(**)").should().beFreeOfCycles().check(PRODUCT);
   }
 
   @Test

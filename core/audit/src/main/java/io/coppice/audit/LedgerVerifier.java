@@ -246,7 +246,7 @@ final class LedgerVerifier implements AutoCloseable {
     }
     // Any agent that is not excluded may prune initially: older logs have asked them by name.
     boolean anyOne =
-        opened.getRound() == RunDefinition.INITIAL_PRUNING_ROUND
+        RunDefinition.isProposal(opened.getRound())
             && opened.getParticipants().size() == 1
             && !state.agents().get(opened.getParticipants().getFirst()).getExcluded();
     if (!anyOne && !opened.getParticipants().equals(due.get().getParticipants())) {

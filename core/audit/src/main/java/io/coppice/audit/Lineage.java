@@ -3,12 +3,12 @@ package io.coppice.audit;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.model.ContinuedModel;
-import io.coppice.run.model.RunModel;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LogKeys;

@@ -31,7 +31,7 @@ final class NoiseCheck {
         0.99
             * (QUARTILE * deviation - keepers)
             * closed.getUnit()
-            / closed.getContributors().size();
+            / (run.hasExactSums() ? 1 : closed.getContributors().size());
     for (AggregateShard shard : shards) {
       float[] means = new float[shard.getValueCount()];
       LogTensors.encoding(shard.getEncoding()).decode(shard.getValues(), means, 0, means.length);

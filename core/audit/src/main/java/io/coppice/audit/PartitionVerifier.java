@@ -16,7 +16,6 @@ import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -63,10 +62,13 @@ final class PartitionVerifier implements AutoCloseable {
     private final AggregateShard aggregate;
     private final ShardSum sum;
 
-    Recomputed(LogRecord record, AggregateShard aggregate, boolean blinded) {
+    Recomputed(LogRecord record, AggregateShard aggregate, RunDefinition run) {
       this.record = record;
       this.aggregate = aggregate;
-      this.sum = ShardSum.of(aggregate.getKind(), aggregate.getValueCount(), blinded);
+      this.sum =
+          run.hasExactSums()
+              ? ShardSum.exact(aggregate.getValueCount())
+              : ShardSum.of(aggregate.getKind(), aggregate.getValueCount(), run.isPrivate());
     }
   }
 
@@ -180,7 +182,7 @@ final class PartitionVerifier implements AutoCloseable {
       }
       AggregateShard aggregate = PeekingCursor.value(next.get(), AggregateShard.class);
       check(next.get(), aggregate, kind, partition + i * partitions, round);
-      found.add(new Recomputed(next.get(), aggregate, run.isPrivate()));
+      found.add(new Recomputed(next.get(), aggregate, run));
       cursor.next();
     }
   }
@@ -285,13 +287,11 @@ final class PartitionVerifier implements AutoCloseable {
           summand.into().record.position());
     }
     Encoding encoding = LogTensors.encoding(update.getEncoding());
-    TensorEncoding blinded =
-        aggregate.getKind() == ShardKind.DELTA ? TensorEncoding.INT32 : TensorEncoding.INT64;
-    if (run.isPrivate()
-        ? update.getEncoding() != blinded
+    TensorEncoding due = run.encoding(aggregate.getKind());
+    if (ShardValues.isBlinded(due)
+        ? update.getEncoding() != due
         : ShardValues.isBlinded(update.getEncoding())) {
-      throw Violation.at(
-          record, "encoding", "The values must be blinded in a private run, and only there.");
+      throw Violation.at(record, "encoding", "The values must be in %s.", due);
     }
     if (encoding.fault(update.getValues(), update.getValueCount()).isPresent()) {
       throw Violation.at(record, "values", "The values do not fit valueCount.");
@@ -341,10 +341,7 @@ final class PartitionVerifier implements AutoCloseable {
 
   private static void compare(RoundEvidence round, Recomputed recomputed) {
     AggregateShard aggregate = recomputed.aggregate;
-    float[] result = recomputed.sum.result(round.closed());
-    ByteBuffer encoded =
-        LogTensors.encoding(aggregate.getEncoding()).encode(result, 0, result.length);
-    int differs = encoded.mismatch(aggregate.getValues());
+    int differs = recomputed.sum.result(round.closed()).mismatch(aggregate.getValues());
     if (differs >= 0) {
       throw Violation.at(
           recomputed.record,

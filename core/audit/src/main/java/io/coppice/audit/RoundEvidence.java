@@ -1,7 +1,7 @@
 package io.coppice.audit;
 
+import io.coppice.run.UpdateShape;
 import io.coppice.run.ledger.ModelRules;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;

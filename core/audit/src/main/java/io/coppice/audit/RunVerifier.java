@@ -2,8 +2,9 @@ package io.coppice.audit;
 
 import io.coppice.audit.AggregateVerifier.Aggregates;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.ledger.Admission;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.UnreadableLogException;
@@ -11,7 +12,6 @@ import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
-import io.coppice.run.model.RunModel;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.AggregateShard;
@@ -263,15 +263,14 @@ public final class RunVerifier {
         beginFold();
       }
       checkCommitments(round);
-      UpdateShape shape = UpdateShape.of(run, masks.published(), closed.getImportance());
+      UpdateShape shape = run.shape(round.round(), masks.published());
       if (closed.getDeltaShards() != shape.deltaShards()
           || closed.getImportanceShards() != shape.importanceShards()) {
         throw Violation.at(
             round.record(), "deltaShards", "The numbers of shards do not fit the mask.");
       }
       Map<String, UpdateSubmitted> contributed =
-          submissions.verify(
-              round, new Admission(run, masks.published(), round.round(), closed.getImportance()));
+          submissions.verify(round, new Admission(run, masks.published(), round.round()));
       Aggregates summed = Aggregates.NONE;
       double density = masks.published().getDensity();
       int decidedBefore = masksDecided;
@@ -381,7 +380,7 @@ public final class RunVerifier {
       if (!run.newMaskAfter(round.round())) {
         return;
       }
-      boolean initial = round.round() == RunDefinition.INITIAL_PRUNING_ROUND;
+      boolean initial = RunDefinition.isProposal(round.round());
       int effective = round.round() + 1;
       masks.read(effective, initial ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION);
       if (initial) {

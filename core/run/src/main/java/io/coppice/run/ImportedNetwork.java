@@ -104,7 +104,8 @@ public final class ImportedNetwork {
    * and evaluate it. Sums, masks and audit only need its layout.
    */
   public static boolean isComputable(TrainingRun run) {
-    return isBuiltIn(run) || run.getModel().getOnnx() != null;
+    return Algorithm.of(run).trainsNetwork()
+        && (isBuiltIn(run) || run.getModel().getOnnx() != null);
   }
 
   /** Whether a run has one of Coppice's own networks, with whatever weights. */

@@ -8,7 +8,6 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.Shards;
 import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.pruning.CostModel;
@@ -25,6 +24,8 @@ import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Partner;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -43,7 +44,7 @@ import java.util.stream.Collectors;
  *
  * @param since the record's timestamp in milliseconds; all other records of the run are newer,
  *     except initial weights
- * @param network empty until somebody asks for the layers of an imported network
+ * @param network empty until somebody asks for the layers
  */
 public record RunDefinition(
     TrainingRun definition,
@@ -77,26 +78,21 @@ public record RunDefinition(
    *     other layers than the cost model
    */
   public static RunDefinition of(TrainingRun run, long since) {
-    boolean imported = !ImportedNetwork.isBuiltIn(run);
-    Architecture architecture = imported ? null : architecture(run);
-    ParameterLayout layout =
-        imported ? ImportedNetwork.layout(run.getModel()) : architecture.layout();
+    ParameterLayout layout = Algorithm.of(run).layout(run);
     checkArgument(
         layout.size() <= MAX_PARAMETERS,
         "The network has %d parameters; it must have at most %d, so that its masks fit a"
             + " record.",
         layout.size(),
         MAX_PARAMETERS);
-    checkArgument(
-        imported || run.getModel() == null || layout.equals(ImportedNetwork.layout(run.getModel())),
-        "The network differs from that of the earlier run; start without --from.");
+
     int costs = run.getCost().getComputationSecondsPerWeight().size();
     checkArgument(
         costs == layout.prunable().size(),
         "The costs are for %d layers, not %d.",
         costs,
         layout.prunable().size());
-    return new RunDefinition(run, since, new AtomicReference<>(architecture), layout);
+    return new RunDefinition(run, since, new AtomicReference<>(), layout);
   }
 
   /** Network and layout follow from the definition. */
@@ -118,6 +114,11 @@ public record RunDefinition(
    * @throws IllegalArgumentException if it is unknown, or does not fit its input
    */
   public static Architecture architecture(TrainingRun run) {
+    checkArgument(
+        Algorithm.of(run).trainsNetwork(),
+        "Run %s has no network: it computes %s.",
+        run.getRunId(),
+        run.getAlgorithm());
     if (!ImportedNetwork.isBuiltIn(run)) {
       return ImportedNetwork.architecture(run);
     }
@@ -146,6 +147,45 @@ public record RunDefinition(
   /** Whether Coppice has layers for the network; otherwise only some agents know it. */
   public boolean isComputable() {
     return ImportedNetwork.isComputable(definition);
+  }
+
+  /** What the run computes. */
+  public Algorithm algorithm() {
+    return Algorithm.of(definition);
+  }
+
+  /**
+   * How many values an update of a round has.
+   *
+   * @param mask the round's mask; its bitmaps are not read
+   */
+  public UpdateShape shape(int round, MaskPublished mask) {
+    return algorithm().shape(this, round, mask);
+  }
+
+  /** How large the updates of a round may be. */
+  public UpdateLimits limits(int round) {
+    return algorithm().limits(this, round);
+  }
+
+  /** Whether aggregates are exact sums ({@link Values.Sum}) instead of means. */
+  public boolean hasExactSums() {
+    return definition.getEncoding().getAggregate() == TensorEncoding.INT64;
+  }
+
+  /**
+   * Whether a round asks one agent alone, which also proposes the next mask. Each opening of such a
+   * round forgets the earlier attempts.
+   */
+  public static boolean isProposal(int round) {
+    return round == INITIAL_PRUNING_ROUND;
+  }
+
+  /** Milliseconds from the opening of a round to its deadline. */
+  public static long deadlineMillis(TrainingRun run, int round) {
+    return isProposal(round) && run.getInitialPruning() != null
+        ? run.getInitialPruning().getDeadlineMillis()
+        : run.getParticipation().getDeadlineMillis();
   }
 
   public String id() {
@@ -264,6 +304,13 @@ public record RunDefinition(
     return definition.getTraining().getClassWeights() ? fitted.weighted(classWeights()) : fitted;
   }
 
+  /** The encoding of updates. */
+  public TensorEncoding encoding(ShardKind kind) {
+    return kind == ShardKind.DELTA
+        ? definition.getEncoding().getDelta()
+        : definition.getEncoding().getImportance();
+  }
+
   public Shards shards() {
     return new Shards(definition.getShardValues());
   }
@@ -271,7 +318,9 @@ public record RunDefinition(
   /** Bytes of the run's largest record, at most: a mask, a shard, or the definition's network. */
   public long largestRecord() {
     long mask = layout.prunable().stream().mapToLong(layer -> Math.ceilDiv(layer.size(), 8L)).sum();
-    long shard = (long) definition.getShardValues() * (isPrivate() ? Long.BYTES : Float.BYTES);
+    long shard =
+        (long) definition.getShardValues()
+            * (isPrivate() || hasExactSums() ? Long.BYTES : Float.BYTES);
     boolean hasGraph = definition.getModel() != null && definition.getModel().getOnnx() != null;
     long graph = hasGraph ? definition.getModel().getOnnx().remaining() : 0;
     return Math.max(mask, Math.max(shard, graph)) + ENVELOPE_BYTES;
@@ -307,6 +356,9 @@ public record RunDefinition(
 
   /** Whether the model is evaluated after a round; before round 0 if it came with weights. */
   public boolean isEvaluated(int round) {
+    if (!algorithm().trainsNetwork()) {
+      return false;
+    }
     if (round < 0) {
       return round == INITIAL_PRUNING_ROUND && definition.getModel() != null;
     }
@@ -371,8 +423,7 @@ public record RunDefinition(
    * their own weights ({@code InitialModel}).
    */
   public float[] initialParameters() {
-    Long seed = definition.getInitialSeed();
-    return InitialParameters.of(architecture(), seed == null ? definition.getSeed() : seed);
+    return algorithm().initialState(this);
   }
 
   /** The definition's own cost model. */

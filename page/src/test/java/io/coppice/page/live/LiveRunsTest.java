@@ -7,7 +7,6 @@ import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.view.RunView;
@@ -130,7 +129,7 @@ class LiveRunsTest {
         state.closing(
             CloseReason.ALL_REPORTED,
             contributors(state.participants().keySet()),
-            UpdateShape.of(state.run(), mask, state.progress().getImportance()),
+            state.run().shape(state.round(), mask),
             Instant.EPOCH,
             NONE,
             NONE,

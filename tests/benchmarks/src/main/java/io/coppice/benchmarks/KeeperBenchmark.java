@@ -2,9 +2,9 @@ package io.coppice.benchmarks;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.RunKeys;

@@ -2,7 +2,6 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -12,6 +11,7 @@ import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.EdgeAgent.Phase;
 import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Participation;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.ring.Machine.Command;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -103,7 +103,7 @@ class CuriousOperatorTest extends CoalitionStory {
             .open();
     RunDefinition run = log.find(Optional.of("lab")).orElseThrow();
     float[] before = run.initialParameters();
-    float[] after = RunModel.after(0, log, run).orElseThrow().parameters();
+    float[] after = RunModels.after(0, log, run).orElseThrow().parameters();
     int other = run.dataSpec().inputs() - 1;
     assertThat(IntStream.rangeClosed(0, other).filter(word -> after[word] != before[word]))
         .containsExactly(other);

@@ -11,11 +11,12 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.LogRecord;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
@@ -87,7 +88,7 @@ class ImportedNetworkTest {
   @Test
   void exportsItsModelAndContinuesAsSmall(@TempDir Path directory) throws Exception {
     RunDefinition run = trained.run();
-    RunModel model = RunModel.newest(ring.kafka(), run).orElseThrow();
+    RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
     Path file = directory.resolve("pruned.onnx");
     OnnxFile.write(
         new TrainedModel(

@@ -1,6 +1,5 @@
 package io.coppice.ring;
 
-import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -14,6 +13,7 @@ import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.data.Dataset;
 import io.coppice.pruning.PruningService;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;

@@ -2,7 +2,6 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -13,9 +12,11 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
@@ -60,7 +61,7 @@ class OwnDataTest {
               "Run tables cannot use the data of agent table-2: "
                   + directory.resolve("table-2.csv")
                   + ":3: There is no class 'poor' in this run; its classes are young, rich, old.");
-      RunModel model = RunModel.newest(ring.kafka(), run).orElseThrow();
+      RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
       Dataset all = table("all", "income,id,age,label", "rich", "young", "old");
       try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
         assertThat(evaluator.evaluate(model.parameters(), model.mask(), run.fit(all)).accuracy())

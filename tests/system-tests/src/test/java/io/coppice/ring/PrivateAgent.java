@@ -1,10 +1,11 @@
 package io.coppice.ring;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.UpdateShape;
+import io.coppice.run.RunModel;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.schemas.AgentJoined;
@@ -85,7 +86,7 @@ final class PrivateAgent implements AutoCloseable {
     ring.await(
         "the model before round " + round + " is there",
         () -> {
-          model.set(RunModel.after(round - 1, ring.kafka(), run).orElse(null));
+          model.set(RunModels.after(round - 1, ring.kafka(), run).orElse(null));
           return model.get() != null && model.get().round() == round - 1;
         });
     return model.get();
@@ -143,7 +144,7 @@ final class PrivateAgent implements AutoCloseable {
             .setBlinding(new Blinding(start, blinder.encapsulations()))
             .setSignature(ByteBuffer.allocate(0))
             .build();
-    UpdateShape shape = UpdateShape.of(run, mask, open.getImportance());
+    UpdateShape shape = run.shape(open.getRound(), mask);
     Random random = new Random(round);
     UpdateRecords records =
         UpdateRecords.of(

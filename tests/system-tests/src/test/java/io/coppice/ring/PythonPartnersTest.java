@@ -12,7 +12,8 @@ import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.view.Verdict;
@@ -122,7 +123,7 @@ class PythonPartnersTest {
     assertThat(log.closed()).hasSize(5).allMatch(closed -> closed.getVoided() == 0);
     assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
     assertThat(log.masks().getLast().getDensity()).isLessThan(1);
-    RunModel model = RunModel.newest(ring.kafka(), run).orElseThrow();
+    RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
     float[] pruned = model.parameters().clone();
     model.mask().zeroPruned(pruned);
     assertThat(WeightsFile.read(directory.resolve("clinic-3/trained.npz")).parameters())

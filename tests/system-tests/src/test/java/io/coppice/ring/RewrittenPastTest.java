@@ -281,9 +281,9 @@ class RewrittenPastTest {
               .orElseThrow();
       sum.add(new ShardValues().read((UpdateShard) update.value()), weights.get(part.getAgentId()));
     }
-    float[] result = sum.result(closed);
+
     shard.setTotalWeight(weights.values().stream().mapToLong(Long::longValue).sum());
-    shard.setValues(LogTensors.encoding(shard.getEncoding()).encode(result, 0, result.length));
+    shard.setValues(sum.result(closed));
     shard.setDigest(ContentDigest.of(shard));
     return shard;
   }

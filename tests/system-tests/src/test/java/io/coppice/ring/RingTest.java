@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.model.Checkpoints;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AggregateShard;
@@ -90,7 +91,7 @@ class RingTest {
         .collect(Collectors.groupingBy(CheckpointShard::getRound))
         .forEach(
             (next, checkpoint) -> {
-              RunModel model = RunModel.after(next - 1, ring.kafka(), run).orElseThrow();
+              RunModel model = RunModels.after(next - 1, ring.kafka(), run).orElseThrow();
               assertThat(model.round()).isEqualTo(next - 1);
               Checkpoints.Collector collector = new Checkpoints.Collector();
               checkpoint.forEach(collector::add);
@@ -100,7 +101,7 @@ class RingTest {
               assertThat(LogTensors.toLog(model.mask()))
                   .isEqualTo(log.masks().get(model.maskVersion()).getLayers());
             });
-    RunModel newest = RunModel.newest(ring.kafka(), run).orElseThrow();
+    RunModel newest = RunModels.newest(ring.kafka(), run).orElseThrow();
     assertThat(newest.round()).isEqualTo(run.lastRound());
     assertThat(newest.maskVersion()).isEqualTo(log.masks().size() - 1);
   }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
-import io.coppice.run.model.RunModel;
 import io.coppice.run.model.SharedFollower;
 import io.coppice.schemas.Participation;
 import io.coppice.testing.Definitions;

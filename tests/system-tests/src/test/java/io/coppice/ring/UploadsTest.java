@@ -8,7 +8,8 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.pruning.MagnitudePruning;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Participation;
@@ -67,8 +68,8 @@ class UploadsTest {
     UpdateSubmitted submission =
         log.submissions().stream().filter(s -> s.getRound() == round).findFirst().orElseThrow();
     ProbeLosses probe = submission.getProbe();
-    RunModel before = RunModel.after(round - 2, ring.kafka(), run).orElseThrow();
-    RunModel now = RunModel.after(round - 1, ring.kafka(), run).orElseThrow();
+    RunModel before = RunModels.after(round - 2, ring.kafka(), run).orElseThrow();
+    RunModel now = RunModels.after(round - 1, ring.kafka(), run).orElseThrow();
     double density = log.masks().get(now.maskVersion()).getProbeDensity();
     Dataset tried = own.subset(Arrays.copyOf(samples(run, round), probe.getSamples()));
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {

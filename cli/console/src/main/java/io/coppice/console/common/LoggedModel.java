@@ -7,7 +7,8 @@ import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Protection;
@@ -37,8 +38,8 @@ public final class LoggedModel {
     round.ifPresent(wanted -> checkRound(run, wanted));
     RunModel model =
         (round.isEmpty()
-                ? RunModel.newest(open.log(), run)
-                : RunModel.after(round.get(), open.log(), run))
+                ? RunModels.newest(open.log(), run)
+                : RunModels.after(round.get(), open.log(), run))
             .orElseThrow(
                 () ->
                     UserError.failed(

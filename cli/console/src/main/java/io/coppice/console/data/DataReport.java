@@ -14,7 +14,7 @@ import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.settings.SumRules;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Shell;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -82,10 +82,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   }
 
   private static void printIfFew(long people, PrintWriter out) {
-    if (people < SumRules.LEAST_SAMPLES) {
+    if (people < Consent.LEAST_SAMPLES) {
       out.printf(
           "There are %d different people or samples. A private run needs %d of each partner.%n",
-          people, SumRules.LEAST_SAMPLES);
+          people, Consent.LEAST_SAMPLES);
     }
   }
 

@@ -10,9 +10,10 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.InitialModel;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RoundProgress;
@@ -144,7 +145,7 @@ final class LocalBaseline {
   /** The same as that of {@code coppice result}. */
   private RunModel model(RunView view) {
     int best = view.bestRound().map(RoundProgress::round).orElse(view.lastClosedRound());
-    return RunModel.after(best, log, view.run()).orElseThrow();
+    return RunModels.after(best, log, view.run()).orElseThrow();
   }
 
   /** Trains the run's network without pruning, at the run's learning rates. */

@@ -6,7 +6,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
-import io.coppice.run.settings.SumRules;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.ContentDigest;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
@@ -38,7 +38,7 @@ import java.util.stream.Stream;
  */
 final class Lots {
 
-  private static final int LOT = SumRules.LEAST_SAMPLES;
+  private static final int LOT = Consent.LEAST_SAMPLES;
 
   private final PartnerHome home;
   private final String file;

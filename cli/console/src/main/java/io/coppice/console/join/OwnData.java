@@ -1,6 +1,5 @@
 package io.coppice.console.join;
 
-import io.coppice.agent.AgentData;
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
@@ -8,9 +7,9 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.Outline;
 import io.coppice.learning.random.SplitMix64;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Consent;
-import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.Figures;
 import java.io.File;
 import java.io.IOException;
@@ -27,7 +26,7 @@ import java.util.stream.Stream;
 /** A partner's file or directory. It is read again when it has changed. */
 public final class OwnData {
 
-  private static final int LEAST = SumRules.LEAST_SAMPLES;
+  private static final int LEAST = Consent.LEAST_SAMPLES;
 
   private final PartnerHome home;
   private final Path path;

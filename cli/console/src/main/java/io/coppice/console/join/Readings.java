@@ -1,11 +1,11 @@
 package io.coppice.console.join;
 
-import io.coppice.agent.RefusedException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.table.Outline;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.LogData;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Digests;

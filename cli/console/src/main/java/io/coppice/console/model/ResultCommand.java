@@ -17,6 +17,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -76,6 +77,12 @@ public final class ResultCommand extends Subcommand {
       Optional<RoundProgress> best = view.bestRound();
       out.printf("Run %s is verified. Its seal is %s.%n", run.id(), seal);
       view.protection().ofModel().forEach(out::println);
+      if (!run.algorithm().trainsNetwork()) {
+        RunModels.newest(open.log(), run)
+            .flatMap(last -> run.algorithm().outcome(run, last))
+            .ifPresent(out::println);
+        return;
+      }
       if (!run.isComputable()) {
         explainWeights(view, best, directory.resolve("proof"));
         return;

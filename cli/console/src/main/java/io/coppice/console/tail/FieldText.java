@@ -109,7 +109,9 @@ final class FieldText {
 
   /** A summary of a tensor. */
   static String tensor(IndexedRecord record, ByteBuffer values) {
-    if (record instanceof UpdateShard shard && ShardValues.isBlinded(shard.getEncoding())) {
+    if (record instanceof UpdateShard shard
+        && ShardValues.isBlinded(shard.getEncoding())
+        && !ShardValues.isExact(shard)) {
       return "blinded";
     }
     Optional<TensorFigures> figures = TensorFigures.of(record, values);

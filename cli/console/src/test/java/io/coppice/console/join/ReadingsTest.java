@@ -2,13 +2,13 @@ package io.coppice.console.join;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.agent.RefusedException;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.RecordSum;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;

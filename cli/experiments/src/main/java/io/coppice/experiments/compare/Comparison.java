@@ -1,11 +1,11 @@
 package io.coppice.experiments.compare;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.agent.AgentData;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.Log;

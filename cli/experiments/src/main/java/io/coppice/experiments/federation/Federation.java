@@ -1,6 +1,5 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.agent.AgentData;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentMetrics;
@@ -21,6 +20,7 @@ import io.coppice.page.PageServer;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.pruning.PruningService;
 import io.coppice.pruning.PruningService.TestData;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;

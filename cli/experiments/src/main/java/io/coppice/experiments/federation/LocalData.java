@@ -1,6 +1,5 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.agent.AgentData;
 import io.coppice.agent.DeviceLink;
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.Dataset;
@@ -9,11 +8,12 @@ import io.coppice.learning.data.partition.PartitionFile;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.run.AgentData;
+import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
-import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.settings.SumRules;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
@@ -230,11 +230,11 @@ public final class LocalData {
             .mapToInt(Anonymity::people)
             .min()
             .orElseThrow();
-    if (fewest < SumRules.LEAST_SAMPLES) {
+    if (fewest < Consent.LEAST_SAMPLES) {
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"
               + " --no-privacy.",
-          fewest, SumRules.LEAST_SAMPLES);
+          fewest, Consent.LEAST_SAMPLES);
     }
   }
 

@@ -31,7 +31,10 @@ public final class IntegerSum {
   }
 
   public IntegerSum add(ByteBuffer numbers) {
-    long[] values = read(numbers);
+    return add(read(numbers));
+  }
+
+  public IntegerSum add(long[] values) {
     for (int i = 0; i < sum.length; i++) {
       sum[i] += values[i];
     }

@@ -6,6 +6,8 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.run.Choice;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -26,13 +28,6 @@ public final class DataDefaults {
   private static final String FILE = "model.file";
 
   private DataDefaults() {}
-
-  /**
-   * A setting that follows from the data.
-   *
-   * @param reason in a few words
-   */
-  public record Choice(String key, String value, String reason) {}
 
   /**
    * A copy of a draft with these defaults.
@@ -252,7 +247,11 @@ public final class DataDefaults {
   /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */
   public static void explain(List<Choice> choices, RunDraft draft, PrintWriter out) {
     explain("Chosen for this data; options change it", choices, 21, out);
-    explain("Follows from privacy.epsilon", draft.noiseChoices(), 29, out);
+    explain(
+        "Follows from " + draft.text(Settings.ALGORITHM).orElse(Settings.EPSILON),
+        draft.algorithmChoices(),
+        29,
+        out);
   }
 
   private static void explain(String title, List<Choice> choices, int width, PrintWriter out) {

@@ -3,7 +3,6 @@ package io.coppice.run.draft;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.settings.SumRules;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.Map;
@@ -28,7 +27,7 @@ final class FineTuning {
   static boolean suits(TrainingRun run) {
     return run.getModel() != null
         && run.getLoss() != Loss.SQUARED_ERROR
-        && SumRules.beginsWithConvolution(run);
+        && Settings.beginsWithConvolution(run);
   }
 
   /** Whether a run has exported the model's file. Other files do not say if they are trained. */

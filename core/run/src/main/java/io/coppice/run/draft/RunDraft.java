@@ -5,9 +5,10 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.run.Algorithm;
+import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.DataDefaults.Choice;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
@@ -17,7 +18,6 @@ import io.coppice.run.settings.ModelFile;
 import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.settings.SumRules;
 import io.coppice.run.user.NearMiss;
 import io.coppice.run.user.PlainText;
 import io.coppice.run.user.UserError;
@@ -67,18 +67,6 @@ public final class RunDraft {
   private static final String PRIVACY = "privacy";
   private static final String FILE = "model.file";
   private static final String PATIENCE = "evaluation.patience";
-
-  /** Defaults of runs with noise. */
-  private static final List<Choice> WITH_NOISE =
-      List.of(
-          new Choice("rounds", "50", "more rounds need more noise"),
-          new Choice(POLICY, "none", "pruning costs accuracy under noise"),
-          new Choice("training.local-steps", "1", "a round is one step on all records"),
-          new Choice("training.batch", "1", "each record is limited by itself"),
-          new Choice("training.learning-rate", "0.1", "the most that a record adds"),
-          new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
-          new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"),
-          new Choice("training.server-learning-rate", "0.007", "small steps suit noise"));
 
   /**
    * @param place start of messages about it, such as the line in a file
@@ -234,6 +222,9 @@ public final class RunDraft {
     draft.given.keySet().removeIf(key -> key.startsWith(PRIVACY));
     draft.defaults.put(PRIVACY, "false");
     draft.inherited.remove(Settings.EPSILON);
+    if (text(Settings.ALGORITHM).equals(Optional.of(Algorithm.byDefault(true).name()))) {
+      draft.given.remove(Settings.ALGORITHM);
+    }
     return draft;
   }
 
@@ -250,10 +241,14 @@ public final class RunDraft {
         .orElse(inherited.containsKey(Settings.EPSILON));
   }
 
-  /** The settings that follow from {@code privacy.epsilon}, because nothing else decides them. */
-  public List<Choice> noiseChoices() {
-    return WITH_NOISE.stream()
-        .filter(choice -> hasDifferentialPrivacy() && !given.containsKey(choice.key()))
+  /** The settings that follow from the algorithm, because nothing else decides them. */
+  public List<Choice> algorithmChoices() {
+    Algorithm algorithm =
+        text(Settings.ALGORITHM)
+            .flatMap(Algorithm::find)
+            .orElseGet(() -> Algorithm.byDefault(hasDifferentialPrivacy()));
+    return algorithm.defaults().stream()
+        .filter(choice -> !given.containsKey(choice.key()))
         .filter(
             choice -> !defaults.containsKey(choice.key()) && !inherited.containsKey(choice.key()))
         .toList();
@@ -315,8 +310,7 @@ public final class RunDraft {
       Rules.problems(run).forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
     }
     if (found.isEmpty()) {
-      SumRules.problems(run)
-          .forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
+      Rules.refusals(run).forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
     }
     if (found.isEmpty() && run.getPrivacy() != null) {
       // Readers leave this out: they read definitions often, and keepers check every voucher.
@@ -356,7 +350,7 @@ public final class RunDraft {
     run.setEncoding(new Encodings());
     run.setData(LogData.write(readData(found)));
     Map<String, String> chosen = new HashMap<>(defaults);
-    noiseChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));
+    algorithmChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));
     chosen.put(PRIVACY, String.valueOf(isPrivate()));
     Set<String> read = new HashSet<>();
     for (Setting setting : Settings.ALL) {

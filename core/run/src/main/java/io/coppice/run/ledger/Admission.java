@@ -5,6 +5,7 @@ import static io.coppice.run.Fault.fault;
 import io.coppice.run.Fault;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
@@ -18,7 +19,6 @@ import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateSubmitted;
-import io.coppice.schemas.UpdateWeights;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
@@ -37,13 +37,12 @@ public final class Admission {
   /**
    * @param mask the round's mask; its bitmaps are not read
    * @param round -1 for initial pruning
-   * @param importance whether agents upload importance
    */
-  public Admission(RunDefinition run, MaskPublished mask, int round, boolean importance) {
+  public Admission(RunDefinition run, MaskPublished mask, int round) {
     this.run = run;
     this.mask = mask;
     this.round = round;
-    this.shape = UpdateShape.of(run, mask, importance);
+    this.shape = run.shape(round, mask);
   }
 
   /**
@@ -91,19 +90,13 @@ public final class Admission {
   }
 
   /**
-   * An agent uses at most localSteps x batchSize samples per round, or fewer if it said so. If the
-   * run weighs agents by their data, the limit is what the agent said when it joined. Initial
-   * pruning has one contributor, so there the weight only has to be plausible. In a private run all
-   * updates weigh the same, because a weight would reveal how much data the agent has.
+   * The algorithm limits the weight, and so does what the agent said when it joined. In a private
+   * run all updates weigh the same, because a weight would reveal how much data the agent has.
    */
   private Optional<Fault> weight(UpdateSubmitted submission, long maxWeight) {
     long weight = submission.getWeight();
-    long most =
-        round < 0
-            ? run.definition().getInitialPruning().getSamples()
-            : run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
-                ? maxWeight
-                : Math.min(maxWeight, run.samplesPerRound());
+    long limit = run.limits(round).weight();
+    long most = RunDefinition.isProposal(round) ? limit : Math.min(maxWeight, limit);
     if (run.isPrivate() && weight != most) {
       return fault(
           RejectReason.BAD_WEIGHT, "In a private run the weight must be %d, not %d.", most, weight);
@@ -234,7 +227,11 @@ public final class Admission {
     if (check.getFault() != null) {
       return Optional.of(new Fault(check.getFault(), check.getDetail()));
     }
-    if (check.getBlinded() != run.isPrivate()) {
+    if (check.getExact() != run.hasExactSums()) {
+      return fault(
+          RejectReason.MALFORMED, "The values must be in %s.", run.encoding(ShardKind.DELTA));
+    }
+    if (!check.getExact() && check.getBlinded() != run.isPrivate()) {
       return fault(
           RejectReason.MALFORMED,
           "The values are %s, but the run is %s.",

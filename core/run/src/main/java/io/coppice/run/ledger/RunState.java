@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toCollection;
 
 import io.coppice.run.Fault;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.user.Digests;
@@ -395,7 +396,7 @@ public final class RunState {
         "participants",
         "Round %d asks agents that have not joined.",
         due);
-    boolean initial = due == RunDefinition.INITIAL_PRUNING_ROUND;
+    boolean initial = RunDefinition.isProposal(due);
     if (!again || initial) {
       participants.clear();
       progress.setAdmitted(0);
@@ -766,9 +767,7 @@ public final class RunState {
 
   /** Updates that the open round needs to close. */
   public int quorum() {
-    return round() == RunDefinition.INITIAL_PRUNING_ROUND
-        ? 1
-        : run.definition().getParticipation().getQuorum();
+    return RunDefinition.isProposal(round()) ? 1 : run.definition().getParticipation().getQuorum();
   }
 
   /** Whether agents belong to enough partners to make a sum of a private run. */
@@ -793,15 +792,12 @@ public final class RunState {
       return Optional.empty();
     }
     int round = lastClosedRound() + 1;
-    boolean initial = round == RunDefinition.INITIAL_PRUNING_ROUND;
+    boolean initial = RunDefinition.isProposal(round);
     List<String> asked = initial ? List.of(pruningTurns().getFirst()) : participantsOf(round);
     if (asked.isEmpty() || (again && !initial && asked.size() == participants.size())) {
       return Optional.empty();
     }
-    long deadlineMillis =
-        initial
-            ? run.definition().getInitialPruning().getDeadlineMillis()
-            : run.definition().getParticipation().getDeadlineMillis();
+    long deadlineMillis = RunDefinition.deadlineMillis(run.definition(), round);
     return Optional.of(
         new RoundOpened(
             round,

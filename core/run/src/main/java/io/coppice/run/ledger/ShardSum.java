@@ -2,10 +2,12 @@ package io.coppice.run.ledger;
 
 import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.learning.aggregation.WeightedSum;
+import io.coppice.run.LogTensors;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
+import java.nio.ByteBuffer;
 
 /**
  * The sum of one shard over the updates of a round. Add them in the order of their offsets: the
@@ -26,14 +28,23 @@ public sealed interface ShardSum {
         : new OfFloats(kind, new WeightedSum(values));
   }
 
+  /** An empty sum of a run with exact sums, open or private. */
+  static ShardSum exact(int values) {
+    return new Exact(new IntegerSum(values, Long.BYTES));
+  }
+
   /** Number of values. */
   int size();
 
   /** Adds an update: deltas by weight, uploads as they are. */
   void add(ShardValues values, long weight);
 
-  /** The mean of deltas, or the sum of uploads. Each value is rounded to float once. */
-  float[] result(RoundClosed closed);
+  /** The mean of deltas, or else the sum, in the round's encoding. */
+  ByteBuffer result(RoundClosed closed);
+
+  private static ByteBuffer encoded(RoundClosed closed, float[] values) {
+    return LogTensors.encoding(closed.getEncoding()).encode(values, 0, values.length);
+  }
 
   /** Whether the sum is out of range, so that its result is zero. Only in private runs. */
   default boolean isVoid(RoundClosed closed) {
@@ -54,8 +65,8 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public float[] result(RoundClosed closed) {
-      return sum.dividedBy(kind == ShardKind.DELTA ? totalWeight(closed) : 1);
+    public ByteBuffer result(RoundClosed closed) {
+      return encoded(closed, sum.dividedBy(kind == ShardKind.DELTA ? totalWeight(closed) : 1));
     }
 
     private static long totalWeight(RoundClosed closed) {
@@ -77,17 +88,38 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public float[] result(RoundClosed closed) {
-      return isVoid(closed)
-          ? new float[size()]
-          : sum.times(
-              FixedPoint.of(closed, kind).unit(),
-              kind == ShardKind.DELTA ? closed.getContributors().size() : 1);
+    public ByteBuffer result(RoundClosed closed) {
+      return encoded(
+          closed,
+          isVoid(closed)
+              ? new float[size()]
+              : sum.times(
+                  FixedPoint.of(closed, kind).unit(),
+                  kind == ShardKind.DELTA ? closed.getContributors().size() : 1));
     }
 
     @Override
     public boolean isVoid(RoundClosed closed) {
       return !sum.isWithin(FixedPoint.of(closed, kind).limit());
+    }
+  }
+
+  /** An exact sum. It is never void: zeros would pass for a result, and garbage does not. */
+  record Exact(IntegerSum sum) implements ShardSum {
+
+    @Override
+    public int size() {
+      return sum.size();
+    }
+
+    @Override
+    public void add(ShardValues values, long weight) {
+      sum.add(values.numbers());
+    }
+
+    @Override
+    public ByteBuffer result(RoundClosed closed) {
+      return sum.toBytes();
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.coppice.run.ledger;
 
 import io.coppice.run.LogTensors;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.UpdateShard;
 import java.nio.ByteBuffer;
@@ -18,6 +19,11 @@ public final class ShardValues {
   /** Whether an encoding is that of a blinded update. */
   public static boolean isBlinded(TensorEncoding encoding) {
     return encoding == TensorEncoding.INT32 || encoding == TensorEncoding.INT64;
+  }
+
+  /** Whether a record is part of an exact sum. These look the same in open and private runs. */
+  public static boolean isExact(UpdateShard shard) {
+    return shard.getKind() == ShardKind.DELTA && shard.getEncoding() == TensorEncoding.INT64;
   }
 
   /** Takes the values of a record, whose length has been checked. */

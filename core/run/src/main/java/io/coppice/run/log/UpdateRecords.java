@@ -1,14 +1,13 @@
 package io.coppice.run.log;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.ledger.UpdateShape;
+import io.coppice.run.UpdateShape;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
@@ -71,16 +70,13 @@ public record UpdateRecords(List<UpdateShard> shards, UpdateSubmitted submission
       List<UpdateShard> into) {
     boolean delta = kind == ShardKind.DELTA;
     int values = delta ? shape.deltaValues() : shape.importanceValues();
-    TensorEncoding encoding =
-        delta
-            ? run.definition().getEncoding().getDelta()
-            : run.definition().getEncoding().getImportance();
+
     for (int s = 0; s < shape.shards().count(values); s++) {
       int count = shape.shards().length(values, s);
       UpdateShard shard = new UpdateShard();
       shard.setKind(kind);
       shard.setShard(s);
-      shard.setEncoding(encoding);
+      shard.setEncoding(run.encoding(kind));
       shard.setValueCount(count);
       shard.setValues(encoder.encode(kind, s, shape.shards().from(s), count));
       into.add(shard);

@@ -4,6 +4,10 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.ServerStep;
+import io.coppice.run.UpdateShape;
+import io.coppice.run.Values;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.IgnoredRecord.Reason;
@@ -20,6 +24,8 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.LongBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -61,7 +67,7 @@ public final class ModelFold {
   /** Never changed, because others may still train from it. Every round creates a new one. */
   private float[] parameters;
 
-  private final Optimiser optimiser;
+  private final ServerStep server;
   private Mask mask;
   private int maskVersion;
   private int nextRound;
@@ -102,7 +108,7 @@ public final class ModelFold {
     this.lastRound = lastRound;
     this.listener = listener;
     this.ignored = ignored;
-    this.optimiser = new Optimiser(run);
+    this.server = run.algorithm().server(run);
   }
 
   /** Whether the fold has started from a checkpoint. */
@@ -135,7 +141,7 @@ public final class ModelFold {
    * moments.
    */
   public float[] checkpoint() {
-    return optimiser.checkpoint(parameters, mask);
+    return server.checkpoint(parameters, mask);
   }
 
   public Mask mask() {
@@ -167,7 +173,7 @@ public final class ModelFold {
     this.parameters = checkpoint.length == size ? checkpoint : Arrays.copyOf(checkpoint, size);
     this.maskVersion = maskVersion;
     this.mask = LogTensors.fromLog(run.layout(), masks.get(maskVersion).getLayers());
-    this.optimiser.restore(checkpoint, mask);
+    this.server.restore(checkpoint, mask);
     this.nextRound = round;
     this.firstRound = round;
     forgetBefore(round, maskVersion);
@@ -263,23 +269,19 @@ public final class ModelFold {
     }
     Parts aggregate = deltas.remove(nextRound);
     deltasDigest = aggregate.digest();
-    float[] step = aggregate.join();
+    Values values = run.hasExactSums() ? aggregate.sum() : new Values.Mean(aggregate.join());
     boolean decides = detail == FoldDetail.DECISIONS && run.decisions().contains(nextRound);
-    float[] change = decides && optimiser.remembers() ? step.clone() : step;
-    if (nextRound != RunDefinition.INITIAL_PRUNING_ROUND) {
-      optimiser.step(step);
-    }
+
     float[] delta = null;
     if (decides) {
       delta = new float[parameters.length];
-      mask.scatterAdd(change, delta);
+      mask.scatterAdd(server.change(values.floats()), delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;
     List<ProbeLosses> probes = decides && isProbed() ? probes(round) : List.of();
     Mask proposed = isProposal() ? proposed(round) : null;
     float[] before = parameters;
-    parameters = before.clone();
-    mask.scatterAdd(step, parameters);
+    parameters = server.apply(nextRound, values, mask, before);
     return new FoldedRound(
         round, mask, before, parameters, delta, upload, probes, proposed, deltasDigest);
   }
@@ -298,7 +300,7 @@ public final class ModelFold {
 
   /** Whether the next round to fold proposes a mask that the listener needs. */
   private boolean isProposal() {
-    return detail == FoldDetail.DECISIONS && nextRound == RunDefinition.INITIAL_PRUNING_ROUND;
+    return detail == FoldDetail.DECISIONS && RunDefinition.isProposal(nextRound);
   }
 
   /** Whether the mask asks agents for losses. */
@@ -307,8 +309,9 @@ public final class ModelFold {
   }
 
   private boolean isComplete(RoundClosed round) {
+    UpdateShape shape = run.shape(round.getRound(), masks.get(maskVersion));
     Parts delta = deltas.get(round.getRound());
-    if (delta == null || !delta.isComplete(round, mask.activeParameters())) {
+    if (delta == null || !delta.isComplete(round, shape.deltaValues())) {
       return false;
     }
     if (detail != FoldDetail.DECISIONS) {
@@ -331,7 +334,7 @@ public final class ModelFold {
     }
     Mask due = LogTensors.fromLog(run.layout(), next.getLayers());
     parameters = regrown(due);
-    optimiser.use(due);
+    server.use(due);
     mask = due;
     maskVersion = next.getVersion();
     masks.headMap(maskVersion).clear();
@@ -344,7 +347,7 @@ public final class ModelFold {
    */
   public float[] checkpointUnder(MaskPublished published) {
     Mask next = LogTensors.fromLog(run.layout(), published.getLayers());
-    return optimiser.checkpoint(regrown(next), next);
+    return server.checkpoint(regrown(next), next);
   }
 
   private float[] regrown(Mask next) {
@@ -419,6 +422,14 @@ public final class ModelFold {
     /** Digest of all shards in order. */
     ByteBuffer digest() {
       return ContentDigest.ofAll(Arrays.stream(blocks).map(AggregateShard::getDigest).toList());
+    }
+
+    Values sum() {
+      LongBuffer vector = LongBuffer.allocate(length);
+      for (AggregateShard block : blocks) {
+        vector.put(block.getValues().duplicate().order(ByteOrder.LITTLE_ENDIAN).asLongBuffer());
+      }
+      return new Values.Sum(vector.array());
     }
 
     float[] join() {

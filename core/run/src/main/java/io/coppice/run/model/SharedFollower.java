@@ -1,6 +1,7 @@
 package io.coppice.run.model;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.Log;

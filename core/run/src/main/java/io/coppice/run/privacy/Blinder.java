@@ -58,12 +58,17 @@ public final class Blinder {
    * @param from index of the shard's first value
    */
   public ByteBuffer blind(ShardKind kind, int shard, float[] values, int from, int count) {
-    FixedPoint numbers = FixedPoint.of(run, kind);
-    IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
-    sum.add(numbers.encode(run, values, from, count));
+    return blind(kind, shard, FixedPoint.of(run, kind).encode(run, values, from, count));
+  }
+
+  /** Blinds a shard of whole numbers, which are in the run's encoding. */
+  public ByteBuffer blind(ShardKind kind, int shard, ByteBuffer numbers) {
+    int bytesPerValue = FixedPoint.of(run, kind).bytesPerValue();
+    IntegerSum sum =
+        new IntegerSum(numbers.remaining() / bytesPerValue, bytesPerValue).add(numbers);
     try {
       for (PadSecret secret : secrets) {
-        sum.add(secret.pad(kind, shard, count * numbers.bytesPerValue()));
+        sum.add(secret.pad(kind, shard, numbers.remaining()));
       }
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("The update cannot be blinded: " + e.getMessage(), e);

@@ -26,9 +26,12 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
   /** With noise, an agent's numbers stay below 2^24. So a float holds them without rounding. */
   private static final int EXACT_SHARES = 64;
 
+  /** Exact sums have whole numbers already. */
+  public static final FixedPoint EXACT = new FixedPoint(1, Long.BYTES, UPLOAD_LIMIT);
+
   /** The conversion for a run. */
   public static FixedPoint of(RunDefinition run, ShardKind kind) {
-    return of(kind, deltaUnit(run));
+    return run.hasExactSums() ? EXACT : of(kind, deltaUnit(run));
   }
 
   /** The conversion for a closed round. */
@@ -44,10 +47,13 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
 
   /** The smallest power of two with which the updates of all trusted agents stay in the limit. */
   public static double deltaUnit(RunDefinition run) {
+    if (run.hasExactSums()) {
+      return EXACT.unit;
+    }
     double range = run.definition().getPrivacy().getRange();
     double largest =
         run.hasDifferentialPrivacy()
-            ? range * Math.max(agents(run), EXACT_SHARES) + RecordPrivacy.room(run.definition())
+            ? range * Math.max(agents(run), EXACT_SHARES) + RecordPrivacy.room(run)
             : range * agents(run);
     double least = largest / DELTA_LIMIT;
     double power = Math.scalb(1.0, Math.getExponent(least));

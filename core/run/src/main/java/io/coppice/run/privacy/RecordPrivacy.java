@@ -26,7 +26,7 @@ public final class RecordPrivacy {
 
   /** The longest vector that a record may add to a round's sum, in units. */
   public static double sensitivity(RunDefinition run, int round) {
-    return run.learningRate(round) / FixedPoint.deltaUnit(run);
+    return run.limits(round).sensitivity() / FixedPoint.deltaUnit(run);
   }
 
   /** The deviation of the noise that each keeper adds, in units. */
@@ -38,12 +38,10 @@ public final class RecordPrivacy {
    * Room for the noise of all keepers in a sum: at least eight deviations, because mu is at least
    * epsilon / 5. It has no function whose last bit could differ between programs.
    */
-  static double room(TrainingRun run) {
+  static double room(RunDefinition defined) {
+    TrainingRun run = defined.definition();
     double draws = (double) run.getRounds() * run.getPrivacy().getKeepers().size();
-    return 40
-        * run.getTraining().getLearningRate()
-        * Math.sqrt(draws)
-        / run.getPrivacy().getEpsilon();
+    return 40 * defined.limits(0).sensitivity() * Math.sqrt(draws) / run.getPrivacy().getEpsilon();
   }
 
   /** The square of mu that an epsilon allows. */

@@ -83,19 +83,19 @@ public final class Unblinder {
   }
 
   /** Normal numbers by the method of Box and Muller. Such runs have no shards but deltas. */
-  private ByteBuffer noise(int shard, int count) throws GeneralSecurityException {
+  private long[] noise(int shard, int count) throws GeneralSecurityException {
     ByteBuffer random =
         PadSecret.ofKeeper(keys, ContentDigest.ofValues("Noise", definition, round, list))
             .pad(ShardKind.DELTA, shard, 2 * Long.BYTES * count)
             .order(ByteOrder.LITTLE_ENDIAN);
     double deviation = RecordPrivacy.deviation(run, round);
-    ByteBuffer noise = ByteBuffer.allocate(Integer.BYTES * count).order(ByteOrder.LITTLE_ENDIAN);
-    while (noise.hasRemaining()) {
+    long[] noise = new long[count];
+    for (int i = 0; i < count; i++) {
       double radius = Math.sqrt(-2 * StrictMath.log(uniform(random)));
       double normal = radius * StrictMath.cos(2 * Math.PI * uniform(random));
-      noise.putInt((int) Math.rint(deviation * normal));
+      noise[i] = (long) Math.rint(deviation * normal);
     }
-    return noise.flip();
+    return noise;
   }
 
   /** Above 0, and at most 1. */

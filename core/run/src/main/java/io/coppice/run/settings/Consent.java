@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.nn.LayerStack;
+import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.ContentDigest;
@@ -22,11 +23,17 @@ import java.util.stream.IntStream;
  */
 public record Consent(Optional<String> definition, int samples) {
 
+  /**
+   * Samples that an agent must have, and use in a round. From sums of single samples, every image
+   * could be recovered; from this many, none.
+   */
+  public static final int LEAST_SAMPLES = 50;
+
   /** Takes part in every run, except for private ones that start from weights of somebody. */
-  public static final Consent ANY = new Consent(Optional.empty(), SumRules.LEAST_SAMPLES);
+  public static final Consent ANY = new Consent(Optional.empty(), LEAST_SAMPLES);
 
   /** Takes part in every run: for a trial, in which one person is everybody. */
-  public static final Consent TRIAL = new Consent(Optional.of(""), SumRules.LEAST_SAMPLES);
+  public static final Consent TRIAL = new Consent(Optional.of(""), LEAST_SAMPLES);
 
   private static final int LEAST_DIGITS = 16;
 
@@ -57,7 +64,7 @@ public record Consent(Optional<String> definition, int samples) {
         "'%s' is not a digest; it must be %d to 64 hexadecimal digits, from 'coppice run show'.",
         digits,
         LEAST_DIGITS);
-    return new Consent(Optional.of(lower), SumRules.LEAST_SAMPLES);
+    return new Consent(Optional.of(lower), LEAST_SAMPLES);
   }
 
   /** The same, with another number of samples. */
@@ -87,8 +94,11 @@ public record Consent(Optional<String> definition, int samples) {
                   + " samples: read 'coppice run show %s', and allow it with --definition %s.")
               .formatted(run.getRunId(), run.getRunId(), digest.substring(0, LEAST_DIGITS)));
     }
-    int used = run.getTraining().getLocalSteps() * run.getTraining().getBatchSize();
-    return SumRules.fault(run)
+    int used =
+        !Algorithm.of(run).trainsNetwork()
+            ? samples
+            : run.getTraining().getLocalSteps() * run.getTraining().getBatchSize();
+    return Rules.refusal(run)
         .or(() -> tooFew("Run " + run.getRunId() + " uses only %d samples of an agent", used));
   }
 
@@ -135,7 +145,7 @@ public record Consent(Optional<String> definition, int samples) {
         .or(
             () ->
                 unless(
-                    areApart || SumRules.beginsWithConvolution(run),
+                    areApart || Settings.beginsWithConvolution(run),
                     "The run does not scale this data to mean 0 and deviation 1, so sums could show"
                         + " single samples: set data.means and data.deviations."));
   }

@@ -4,6 +4,7 @@ import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.CostModels;
+import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.CostCoefficients;
@@ -54,7 +55,7 @@ final class Costs {
       Architecture network = RunDefinition.architecture(run);
       model = CostModels.named(name, network.layout(), network.outputPositions(), localSteps);
     } else {
-      ParameterLayout layout = ImportedNetwork.layout(run.getModel());
+      ParameterLayout layout = Algorithm.of(run).layout(run);
       int[] asIfLinear = new int[layout.prunable().size()];
       Arrays.fill(asIfLinear, 1);
       model = CostModels.named(name, layout, asIfLinear, localSteps);

@@ -118,7 +118,7 @@ public record Kind(
     return choice(values);
   }
 
-  static String word(Object constant) {
+  public static String word(Object constant) {
     return constant.toString().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 

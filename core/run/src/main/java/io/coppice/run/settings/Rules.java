@@ -4,15 +4,17 @@ import static io.coppice.schemas.DecisionUpload.NOTHING;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.engine.Network;
+import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.LogTensors;
+import io.coppice.run.Problem;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
-import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
@@ -39,13 +41,6 @@ import java.util.stream.Collectors;
  */
 public final class Rules {
 
-  /**
-   * A mistake in a definition.
-   *
-   * @param sentence what is wrong, and what would be right
-   */
-  public record Problem(String key, String sentence) {}
-
   private static final int LEAST_KEEPERS = 2;
   private static final int MOST_KEEPERS = 10;
 
@@ -53,12 +48,12 @@ public final class Rules {
   private static final String REPORTS_LOSSES = "online";
 
   private final TrainingRun run;
-  final List<Problem> problems = new ArrayList<>();
+  private final List<Problem> problems = new ArrayList<>();
 
   /** Adam moves each parameter by about this much per round. */
-  static final double LARGEST_ADAM_RATE = 0.1;
+  public static final double LARGEST_ADAM_RATE = 0.1;
 
-  Rules(TrainingRun run) {
+  private Rules(TrainingRun run) {
     this.run = run;
   }
 
@@ -73,6 +68,7 @@ public final class Rules {
       rules.initialPruning();
       rules.uploads();
       rules.target();
+      rules.encodings();
       rules.privacy();
       rules.patience();
     }
@@ -82,8 +78,8 @@ public final class Rules {
     if (rules.problems.isEmpty()) {
       rules.data();
     }
-    if (rules.problems.isEmpty() && RunDefinition.hasDifferentialPrivacy(run)) {
-      rules.noise();
+    if (rules.problems.isEmpty()) {
+      rules.algorithm();
     }
     return rules.problems;
   }
@@ -91,6 +87,60 @@ public final class Rules {
   /** The first problem, in one sentence. */
   public static Optional<String> fault(TrainingRun run) {
     return problems(run).stream().map(Problem::sentence).findFirst();
+  }
+
+  /**
+   * What could show single people, in a valid definition. The operator defines runs, so every agent
+   * and keeper checks this, too. The audit does not.
+   */
+  public static List<Problem> refusals(TrainingRun run) {
+    Rules rules = new Rules(run);
+    if (run.getPrivacy() != null && !RunDefinition.hasDifferentialPrivacy(run)) {
+      rules.expect(
+          run.getParticipation().getParticipants() == null,
+          "agents.participants",
+          "A private run asks all agents in every round, or two sums could show what one agent adds;"
+              + " leave agents.participants out.");
+      Algorithm.of(run).refuse(run, rules::expect);
+    }
+    return rules.problems;
+  }
+
+  /** The first of the {@link #refusals}, in one sentence. */
+  public static Optional<String> refusal(TrainingRun run) {
+    return refusals(run).stream().map(Problem::sentence).findFirst();
+  }
+
+  private void algorithm() {
+    RunDefinition defined = RunDefinition.of(run, 0);
+    Algorithm algorithm = defined.algorithm();
+    expect(
+        !defined.hasDifferentialPrivacy() || Double.isFinite(defined.limits(0).sensitivity()),
+        Settings.EPSILON,
+        "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
+        algorithm.name());
+    algorithm.check(defined, this::expect);
+  }
+
+  private void encodings() {
+    TensorEncoding delta = run.getEncoding().getDelta();
+    TensorEncoding importance = run.getEncoding().getImportance();
+    if (run.getEncoding().getAggregate() == TensorEncoding.INT64) {
+      expect(
+          delta == TensorEncoding.INT64,
+          "encoding.delta",
+          "An aggregate in int64 needs updates in int64; leave the encodings out.");
+    } else if (run.getPrivacy() == null) {
+      expect(
+          !ShardValues.isBlinded(delta) && !ShardValues.isBlinded(importance),
+          "encoding.delta",
+          "int32 and int64 are for private runs; leave the encodings out.");
+    } else {
+      expect(
+          delta == TensorEncoding.INT32 && importance == TensorEncoding.INT64,
+          "encoding.delta",
+          "A private run needs whole numbers; leave encoding.delta and encoding.importance out.");
+    }
   }
 
   private void range(Setting setting) {
@@ -104,7 +154,7 @@ public final class Rules {
         setting.kind().words());
   }
 
-  void expect(boolean holds, String key, String sentence, Object... arguments) {
+  private void expect(boolean holds, String key, String sentence, Object... arguments) {
     if (!holds) {
       problems.add(new Problem(key, String.format(Locale.ROOT, sentence, arguments)));
     }
@@ -178,21 +228,12 @@ public final class Rules {
   /** Rejects settings that could reveal a single update. The messages say what to do. */
   private void privacy() {
     Privacy privacy = run.getPrivacy();
-    boolean whole = run.getEncoding().getDelta() == TensorEncoding.INT32;
-    boolean large = run.getEncoding().getImportance() == TensorEncoding.INT64;
     if (privacy == null) {
-      expect(
-          !whole && run.getEncoding().getImportance().compareTo(TensorEncoding.INT32) < 0,
-          "encoding.delta",
-          "int32 and int64 are for private runs; leave the encodings out.");
       return;
     }
     partners(privacy);
     vouchers(privacy);
-    expect(
-        whole && large,
-        "encoding.delta",
-        "A private run needs whole numbers; leave encoding.delta and encoding.importance out.");
+
     expect(
         run.getInitialPruning() == null,
         "pruning.initial",
@@ -228,40 +269,6 @@ public final class Rules {
         run.getSignatures() == SignatureRule.REQUIRED,
         "privacy",
         "In a private run all agents must sign.");
-  }
-
-  /** Rejects what noise does not cover. */
-  private void noise() {
-    RunDefinition defined = RunDefinition.of(run, 0);
-    LocalTraining training = run.getTraining();
-    expect(
-        training.getLocalSteps() == 1,
-        "training.local-steps",
-        "With privacy.epsilon, a second step would see the records before there is noise; leave"
-            + " training.local-steps out.");
-    // Versions that do not know epsilon stay away from a run with one sample per round.
-    expect(
-        training.getBatchSize() == 1,
-        "training.batch",
-        "With privacy.epsilon, agents use all records, one at a time; leave training.batch out.");
-    expect(
-        defined.upload() == NOTHING,
-        "pruning.policy",
-        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, iterative"
-            + " or snip.",
-        run.getPruning().getPolicy());
-    expect(
-        defined.layout().tensors().stream().allMatch(tensor -> tensor.role().learned()),
-        "model.network",
-        "Batch normalisation mixes records, so privacy.epsilon rules it out; use a network with"
-            + " layer or group normalisation, or without any.");
-    double rate = training.getLearningRate();
-    double range = run.getPrivacy().getRange() / rate;
-    expect(
-        rate >= 0.001 && rate <= 10 && range >= 1 && range <= 100_000,
-        "training.learning-rate",
-        "With privacy.epsilon, training.learning-rate must be from 0.001 to 10, and privacy.range"
-            + " 1 to 100,000 times as large; leave both out.");
   }
 
   private void partners(Privacy privacy) {

@@ -8,6 +8,7 @@ import static io.coppice.run.settings.Kind.number;
 import static io.coppice.run.settings.Kind.whole;
 
 import io.coppice.learning.nn.Architecture;
+import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EvaluationMode;
@@ -26,6 +27,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -41,9 +43,13 @@ public final class Settings {
   private static final Kind FRACTION =
       number("a number above 0 and at most 1", x -> x > 0 && x <= 1);
   private static final Kind SIGNED_ENCODING =
-      choice(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16);
+      choice(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16, TensorEncoding.INT64);
   private static final Kind DELTA_ENCODING =
-      choice(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16, TensorEncoding.INT32);
+      choice(
+          TensorEncoding.FLOAT32,
+          TensorEncoding.BFLOAT16,
+          TensorEncoding.INT32,
+          TensorEncoding.INT64);
 
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
   private static final double USUAL_RANGE = 16;
@@ -51,6 +57,7 @@ public final class Settings {
   /** With noise, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
+  public static final String ALGORITHM = "algorithm";
   public static final String EPSILON = "privacy.epsilon";
 
   /**
@@ -63,12 +70,19 @@ public final class Settings {
 
   private static final Stream<Setting> FIRST =
       Stream.of(
+          Setting.optional(
+              ALGORITHM,
+              algorithms(),
+              "fedavg; dpsgd with privacy.epsilon",
+              "What the run computes (docs/algorithms.md)"),
           Setting.of(
               "seed",
               whole("a whole number", Long.MIN_VALUE, Long.MAX_VALUE),
               "0",
               "Seed of all random choices, such as initial weights and batches"),
-          Setting.of("rounds", atLeast(1), "150", "Number of rounds").alwaysShown());
+          Setting.of("rounds", atLeast(1), "150", "Number of rounds")
+              .otherwise(run -> String.valueOf(Algorithm.of(run).rounds(run).orElse(150)))
+              .alwaysShown());
 
   private static final Stream<Setting> OTHERS =
       Stream.of(
@@ -203,7 +217,7 @@ public final class Settings {
                   "20",
                   "SGD steps of an agent in a round; by default 5 if the first layer is linear or"
                       + " unknown")
-              .otherwise(run -> SumRules.beginsWithConvolution(run) ? "20" : "5"),
+              .otherwise(run -> beginsWithConvolution(run) ? "20" : "5"),
           Setting.of("training.batch", atLeast(1), "20", "Samples per step")
               .in("training.batchSize"),
           Setting.of(
@@ -247,7 +261,7 @@ public final class Settings {
                   "How the server moves the model: plain adds the mean of a round's updates, the"
                       + " others also use earlier rounds; by default plain if the first layer is"
                       + " linear or unknown")
-              .otherwise(run -> SumRules.beginsWithConvolution(run) ? "adam" : "plain"),
+              .otherwise(run -> beginsWithConvolution(run) ? "adam" : "plain"),
           Setting.of(
                   "training.server-learning-rate",
                   ABOVE_ZERO,
@@ -437,14 +451,14 @@ public final class Settings {
   /** The last steps are small, so that agents with different data agree. */
   private static String learningRateDecay(TrainingRun run) {
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
-    double decay = SumRules.beginsWithConvolution(run) ? Math.pow(share, 1.0 / run.getRounds()) : 1;
+    double decay = beginsWithConvolution(run) ? Math.pow(share, 1.0 / run.getRounds()) : 1;
     return String.valueOf(Math.round(decay * 1e6) / 1e6);
   }
 
   /** All agents wait for the one that prunes, and the steps of a large network take long. */
   private static String decideEvery(TrainingRun run) {
     int every = run.getPruning().getReconfigureEvery();
-    boolean isLarge = SumRules.has(run, network -> network.layout().prunableSize() > 1_000_000);
+    boolean isLarge = has(run, network -> network.layout().prunableSize() > 1_000_000);
     return String.valueOf(isLarge ? Math.min(every, 5) : every);
   }
 
@@ -478,12 +492,23 @@ public final class Settings {
         : run.getPrivacy().getPartners().stream().map(Partner::getName).toList();
   }
 
+  private static Kind algorithms() {
+    return new Kind(
+        "one of " + String.join(", ", Algorithm.all().stream().map(Algorithm::name).toList()),
+        (text, run) -> text,
+        name -> Algorithm.find((String) name).isPresent(),
+        String::valueOf);
+  }
+
+  private static boolean choosesNetwork(TrainingRun run) {
+    return run.getModel() == null && Algorithm.of(run).trainsNetwork();
+  }
+
   /** Imported networks have other names. */
   private static Kind networks() {
     return new Kind(
         "one of " + String.join(", ", Architecture.networks()),
-        (text, run) ->
-            run.getModel() != null || Architecture.networks().contains(text) ? text : null,
+        (text, run) -> !choosesNetwork(run) || Architecture.networks().contains(text) ? text : null,
         name -> !((String) name).isBlank(),
         String::valueOf);
   }
@@ -505,7 +530,7 @@ public final class Settings {
     if (shape.size() != 3 || shape.stream().anyMatch(n -> n < 1 || n > 65_536)) {
       return null;
     }
-    if (run.getModel() == null) {
+    if (choosesNetwork(run)) {
       // Throws an exception that says why if the network does not fit.
       new Architecture(
           run.getArchitecture().getNetwork(), shape.get(0), shape.get(1), shape.get(2), 2);
@@ -527,5 +552,23 @@ public final class Settings {
     boolean allowed =
         wanted > 0 && wanted <= (fraction ? 1 : agents) && (fraction || wanted % 1 == 0);
     return allowed ? (Long) (long) Math.ceil(fraction ? wanted * agents : wanted) : null;
+  }
+
+  /**
+   * Whether the first weights are used at many places of a sample. Otherwise, a division shows
+   * samples that dominate a neuron. With more than the plain mean these become many, because the
+   * model quickly learns most of the others.
+   */
+  public static boolean beginsWithConvolution(TrainingRun run) {
+    return has(run, network -> network.outputPositions()[0] > 1);
+  }
+
+  /** Whether the network is known, and passes a test. */
+  private static boolean has(TrainingRun run, Predicate<Architecture> test) {
+    try {
+      return ImportedNetwork.isComputable(run) && test.test(RunDefinition.architecture(run));
+    } catch (IllegalArgumentException e) {
+      return false; // other rules say what is wrong with the network
+    }
   }
 }

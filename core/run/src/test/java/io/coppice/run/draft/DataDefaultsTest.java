@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
@@ -45,7 +46,7 @@ class DataDefaultsTest {
       throws IOException {
     assertThat(DataDefaults.agents(rows, rows).value()).isEqualTo(agents);
     assertThat(DataDefaults.training(table(10), rows, ofAgent))
-        .extracting(DataDefaults.Choice::value)
+        .extracting(Choice::value)
         .containsExactly("mlp", batch, steps, rounds, "false");
   }
 

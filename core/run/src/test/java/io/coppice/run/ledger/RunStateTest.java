@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.IgnoredRecord.Reason;

@@ -2,6 +2,7 @@ package io.coppice.run.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.run.Problem;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
@@ -25,7 +26,7 @@ class RulesTest {
   private static void refuses(String key, Consumer<TrainingRun.Builder> bend) {
     TrainingRun.Builder bent = Definitions.run("run");
     bend.accept(bent);
-    assertThat(Rules.problems(bent.build())).extracting(Rules.Problem::key).containsExactly(key);
+    assertThat(Rules.problems(bent.build())).extracting(Problem::key).containsExactly(key);
   }
 
   @Test
@@ -122,9 +123,7 @@ class RulesTest {
         new Partners("east", "north", "west").makePrivate(Definitions.run("run"), agents);
     assertThat(Rules.problems(run.build())).isEmpty();
     bend.accept(run);
-    assertThat(Rules.problems(run.build()))
-        .extracting(Rules.Problem::sentence)
-        .containsExactly(sentence);
+    assertThat(Rules.problems(run.build())).extracting(Problem::sentence).containsExactly(sentence);
   }
 
   @Test

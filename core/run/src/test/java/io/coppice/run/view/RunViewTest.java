@@ -9,7 +9,6 @@ import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.ledger.UpdateShape;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.schemas.AbsenceReason;
@@ -199,7 +198,7 @@ class RunViewTest {
         state.closing(
             CloseReason.ALL_REPORTED,
             contributors,
-            UpdateShape.of(run, mask, state.progress().getImportance()),
+            run.shape(state.round(), mask),
             Instant.EPOCH.plusSeconds(round + 1),
             ByteBuffer.allocate(0),
             ByteBuffer.allocate(0),

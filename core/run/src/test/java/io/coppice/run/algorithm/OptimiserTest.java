@@ -1,4 +1,4 @@
-package io.coppice.run.model;
+package io.coppice.run.algorithm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;

@@ -1,4 +1,4 @@
-package io.coppice.agent;
+package io.coppice.run;
 
 import static io.coppice.learning.Preconditions.format;
 

@@ -1,12 +1,11 @@
-package io.coppice.agent;
+package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.MagnitudePruning;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.model.FoldedRound;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.RunModel;
 import io.coppice.schemas.ProbeLosses;
 import java.util.Arrays;
 import java.util.Optional;
@@ -27,8 +26,11 @@ final class LossProbe implements AutoCloseable {
   private final Dataset data;
   private final Evaluator evaluator;
 
-  /** The last folded round; null before the first. */
-  private FoldedRound previous;
+  /** The last folded round, and what it started from; null before the first. */
+  private int round;
+
+  private float[] before;
+  private Mask mask;
 
   LossProbe(RunDefinition run, Dataset data) {
     this.run = run;
@@ -36,8 +38,10 @@ final class LossProbe implements AutoCloseable {
     this.evaluator = new Evaluator(run.architecture(), run.loss(), SAMPLES);
   }
 
-  void folded(FoldedRound round) {
-    previous = round;
+  void folded(int round, float[] before, Mask mask) {
+    this.round = round;
+    this.before = before;
+    this.mask = mask;
   }
 
   /**
@@ -49,7 +53,7 @@ final class LossProbe implements AutoCloseable {
    * @return empty if the model of the round before is not known
    */
   Optional<ProbeLosses> losses(RunModel model, double density, int[] samples) {
-    if (previous == null || previous.round() != model.round()) {
+    if (before == null || round != model.round()) {
       return Optional.empty();
     }
     Dataset tried = data.subset(Arrays.copyOf(samples, Math.min(SAMPLES, samples.length)));
@@ -57,7 +61,7 @@ final class LossProbe implements AutoCloseable {
     return Optional.of(
         ProbeLosses.newBuilder()
             .setSamples(tried.size())
-            .setPrevious(evaluator.evaluate(previous.before(), previous.mask(), tried).meanLoss())
+            .setPrevious(evaluator.evaluate(before, mask, tried).meanLoss())
             .setCurrent(evaluator.evaluate(model.parameters(), model.mask(), tried).meanLoss())
             .setSmaller(evaluator.evaluate(model.parameters(), smaller, tried).meanLoss())
             .build());

@@ -1,7 +1,9 @@
-package io.coppice.run.model;
+package io.coppice.run.algorithm;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ServerStep;
+import io.coppice.run.Values;
 import io.coppice.schemas.ServerOptimiser;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -15,7 +17,7 @@ import java.util.BitSet;
  *  result is rounded once (docs/log-format.md#steps-of-the-model). Adam follows Reddi et al.,
  *  "Adaptive Federated Optimization" (ICLR 2021), which does not correct the bias of the first rounds.
  */
-final class Optimiser {
+final class Optimiser implements ServerStep {
 
   private final RunDefinition run;
   private final ServerOptimiser rule;
@@ -50,13 +52,34 @@ final class Optimiser {
         .forEach(tensor -> statistics.set(tensor.offset(), tensor.end()));
   }
 
+  @Override
+  public float[] apply(int round, Values mean, Mask mask, float[] before) {
+    if (!RunDefinition.isProposal(round)) {
+      step(mean.floats());
+    }
+    float[] after = before.clone();
+    mask.scatterAdd(mean.floats(), after);
+    return after;
+  }
+
+  /** The step, unless that depends on earlier rounds. */
+  @Override
+  public float[] change(float[] mean) {
+    float[] change = mean.clone();
+    if (!remembers()) {
+      step(change);
+    }
+    return change;
+  }
+
   /** Whether steps depend on earlier rounds. */
-  boolean remembers() {
+  private boolean remembers() {
     return moments.length > 0;
   }
 
   /** Takes the moments from a checkpoint: what follows the parameters. */
-  void restore(float[] checkpoint, Mask mask) {
+  @Override
+  public void restore(float[] checkpoint, Mask mask) {
     int size = run.layout().size();
     isFresh = checkpoint.length == size;
     for (int m = 0; m < moments.length && !isFresh; m++) {
@@ -66,7 +89,8 @@ final class Optimiser {
   }
 
   /** Forgets the moments of pruned parameters. If they become active again, they start at 0. */
-  void use(Mask mask) {
+  @Override
+  public void use(Mask mask) {
     if (remembers()) {
       active = mask.density() == 1 && statistics.isEmpty() ? null : mask.activeIndexes();
       Arrays.stream(moments).forEach(mask::zeroPruned);
@@ -74,7 +98,8 @@ final class Optimiser {
   }
 
   /** The content of a checkpoint: parameters, then the moments under a mask. */
-  float[] checkpoint(float[] parameters, Mask mask) {
+  @Override
+  public float[] checkpoint(float[] parameters, Mask mask) {
     if (isFresh) {
       return parameters;
     }

@@ -1,32 +1,18 @@
 package io.coppice.run.model;
 
-import io.coppice.learning.model.Mask;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.RunFollower.Start;
-import io.coppice.schemas.MaskPublished;
 import java.time.Duration;
 import java.util.Optional;
 
-/**
- * The model after a round, under the mask that applies to the next round.
- *
- * @param round one before the run's first round for the initial model
- * @param published the mask as it is in the log
- * @param parameters all parameters in layout order; pruned ones have any value. Do not change them
- */
-public record RunModel(int round, MaskPublished published, Mask mask, float[] parameters) {
+/** Reads the models of a run from the log. */
+public final class RunModels {
 
   private static final Duration POLL = Duration.ofMillis(250);
 
-  /** The round that starts from this model. */
-  public int nextRound() {
-    return round + 1;
-  }
-
-  public int maskVersion() {
-    return published.getVersion();
-  }
+  private RunModels() {}
 
   /**
    * The model after the last complete round in the log.

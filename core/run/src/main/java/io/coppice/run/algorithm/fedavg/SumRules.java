@@ -1,16 +1,15 @@
-package io.coppice.run.settings;
+package io.coppice.run.algorithm.fedavg;
 
-import io.coppice.learning.nn.Architecture;
-import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Rules.Problem;
+import io.coppice.run.Problems;
+import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.Kind;
+import io.coppice.run.settings.Rules;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
-import java.util.function.Predicate;
 
 /**
  * Rules for private runs. With honest keepers nobody reads a single update, but a run can be
@@ -18,13 +17,7 @@ import java.util.function.Predicate;
  * keeper applies these rules, too. An audit does not: earlier versions did not have them. Runs with
  * noise need none of them.
  */
-public final class SumRules {
-
-  /**
-   * Samples that an agent must have, and use in a round. From sums of single samples, every image
-   * could be recovered; from this many, none.
-   */
-  public static final int LEAST_SAMPLES = 50;
+final class SumRules {
 
   /** With smaller steps, rounds with other agents differ only by what those agents have. */
   private static final double LEAST_STEP = 0.001;
@@ -45,58 +38,23 @@ public final class SumRules {
 
   private SumRules() {}
 
-  /** What could show single people, in a definition that is valid otherwise. */
-  public static List<Problem> problems(TrainingRun run) {
-    Rules rules = new Rules(run);
-    if (run.getPrivacy() != null && !RunDefinition.hasDifferentialPrivacy(run)) {
-      check(run, rules);
-    }
-    return rules.problems;
-  }
-
-  /** The first problem, in one sentence. */
-  public static Optional<String> fault(TrainingRun run) {
-    return problems(run).stream().map(Problem::sentence).findFirst();
-  }
-
-  /**
-   * Whether the first weights are used at many places of a sample. Otherwise, a division shows
-   * samples that dominate a neuron. With more than the plain mean these become many, because the
-   * model quickly learns most of the others.
-   */
-  public static boolean beginsWithConvolution(TrainingRun run) {
-    return has(run, network -> network.outputPositions()[0] > 1);
-  }
-
-  /** Whether the network is known, and passes a test. */
-  static boolean has(TrainingRun run, Predicate<Architecture> test) {
-    try {
-      return ImportedNetwork.isComputable(run) && test.test(RunDefinition.architecture(run));
-    } catch (IllegalArgumentException e) {
-      return false; // other rules say what is wrong with the network
-    }
-  }
-
-  private static void check(TrainingRun run, Rules rules) {
+  /** Finds what could show single people, in a private run that is valid otherwise. */
+  static void check(TrainingRun run, Problems rules) {
     LocalTraining training = run.getTraining();
     long samples = (long) training.getLocalSteps() * training.getBatchSize();
     rules.expect(
-        samples >= LEAST_SAMPLES,
+        samples >= Consent.LEAST_SAMPLES,
         "training.local-steps",
         "training.local-steps times training.batch is %d; in a private run it must be at least %d,"
             + " or the sum could show single samples.",
         samples,
-        LEAST_SAMPLES);
-    rules.expect(
-        run.getParticipation().getParticipants() == null,
-        "agents.participants",
-        "A private run asks all agents in every round, or two sums could show what one agent adds;"
-            + " leave agents.participants out.");
+        Consent.LEAST_SAMPLES);
+
     double rate = training.getLearningRate();
     double server = training.getServerLearningRate();
     ServerOptimiser optimiser = training.getServerOptimiser();
     rules.expect(
-        optimiser == ServerOptimiser.PLAIN || beginsWithConvolution(run),
+        optimiser == ServerOptimiser.PLAIN || Settings.beginsWithConvolution(run),
         "training.server-optimiser",
         "training.server-optimiser is %s; in a private run it must be plain if the network's first"
             + " layer is linear, or sums could show single samples.",

@@ -1,9 +1,8 @@
-package io.coppice.agent;
+package io.coppice.run;
 
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
-import io.coppice.run.RunDefinition;
 import java.util.Optional;
 import java.util.function.IntConsumer;
 import java.util.function.UnaryOperator;

@@ -1,4 +1,4 @@
-package io.coppice.aggregator.rounds;
+package io.coppice.run.ledger;
 
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
@@ -14,7 +14,7 @@ import java.util.Map;
  *
  * @param speeds by agent. The fixed seconds are those of a whole round of the dense network
  */
-record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
+public record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
 
   /** Trying an agent takes time. After this many slow ones, the others are probably no faster. */
   private static final int MOST_TRIES = 4;
@@ -22,7 +22,7 @@ record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
   /**
    * @param profile null if the agent has not measured itself
    */
-  void joined(String agentId, CostProfile profile) {
+  public void joined(String agentId, CostProfile profile) {
     List<ParameterTensor> layers = run.layout().prunable();
     if (profile == null || profile.getComputationSecondsPerWeight().size() != layers.size()) {
       speeds.remove(agentId);
@@ -36,11 +36,11 @@ record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
   }
 
   /** An agent that has let the deadline pass comes last. */
-  void missedDeadline(String agentId) {
+  public void missedDeadline(String agentId) {
     speeds.put(agentId, new CostProfile(Double.POSITIVE_INFINITY, List.of(), 0.0));
   }
 
-  boolean isTooSlow(String agentId) {
+  public boolean isTooSlow(String agentId) {
     return speeds.containsKey(agentId) && !run.prunesInTime(seconds(agentId));
   }
 
@@ -51,7 +51,7 @@ record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
   /**
    * @param turns the agents in their usual order
    */
-  String choose(List<String> turns) {
+  public String choose(List<String> turns) {
     long tries = turns.stream().filter(id -> isTooSlow(id) && Double.isFinite(seconds(id))).count();
     double unknown = tries < MOST_TRIES ? 0 : Double.MAX_VALUE;
     return Collections.min(

@@ -1,4 +1,4 @@
-package io.coppice.run.model;
+package io.coppice.run.algorithm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,8 +11,11 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;

@@ -1,13 +1,14 @@
-package io.coppice.agent;
+package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.RecordSum;
+import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.model.RunModel;
+import io.coppice.run.RunModel;
+import io.coppice.run.Values;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.RecordPrivacy;
-import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,15 +39,6 @@ final class RecordWork {
           sum.leftOut(),
           clipped);
     }
-    return new ClientUpdate(
-        round,
-        model.maskVersion(),
-        run.samplesPerRound(),
-        0,
-        (System.nanoTime() - start) / 1e9,
-        delta,
-        Optional.empty(),
-        Optional.empty(),
-        Optional.empty());
+    return ClientUpdate.of(model, new Values.Mean(delta), ClientUpdate.secondsSince(start));
   }
 }

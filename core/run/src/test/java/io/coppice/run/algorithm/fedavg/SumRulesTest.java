@@ -1,10 +1,11 @@
-package io.coppice.run.settings;
+package io.coppice.run.algorithm.fedavg;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.run.settings.Rules;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.LocalTraining;
@@ -34,7 +35,7 @@ class SumRulesTest {
   @ParameterizedTest
   @MethodSource("cases")
   void refusesWhatPythonRefuses(JsonNode given) {
-    assertThat(SumRules.problems(definition(given)).stream().map(problem -> problem.key()))
+    assertThat(Rules.refusals(definition(given)).stream().map(problem -> problem.key()))
         .as(given.get("name").asText())
         .containsExactlyElementsOf(
             given.get("faults").valueStream().map(JsonNode::asText).toList());

@@ -1,0 +1,125 @@
+package io.coppice.run;
+
+import static io.coppice.learning.Preconditions.illegal;
+
+import io.coppice.learning.model.ParameterLayout;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.TrainingRun;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.ServiceLoader;
+import java.util.function.IntConsumer;
+
+/**
+ * What a run computes: agents send vectors, the log adds them, and every reader applies the sum to
+ * a flat state. docs/algorithms.md shows how to write one.
+ *
+ * <p>Implementations are registered for {@link ServiceLoader}. All runs and threads share one
+ * instance. The audit repeats {@link #layout}, {@link #check}, {@link #shape}, {@link #limits} and
+ * {@link #server}, so their results must never change.
+ */
+public interface Algorithm {
+
+  /** Its name in a definition. */
+  String name();
+
+  /** Defaults that replace the usual ones. */
+  default List<Choice> defaults() {
+    return List.of();
+  }
+
+  /** The number of rounds, if the algorithm decides it. Only the data are defined yet. */
+  default OptionalInt rounds(TrainingRun run) {
+    return OptionalInt.empty();
+  }
+
+  /** Whether the state is a network, which can be pruned, evaluated and exported. */
+  boolean trainsNetwork();
+
+  /**
+   * The tensors of the state.
+   *
+   * @throws IllegalArgumentException if the definition describes none
+   */
+  ParameterLayout layout(TrainingRun run);
+
+  /** The state before the first round, in layout order, unless the run imports one. */
+  float[] initialState(RunDefinition run);
+
+  /** Finds what makes a definition invalid. All readers ignore such a run. */
+  default void check(RunDefinition run, Problems problems) {}
+
+  /**
+   * Finds what could show single people in a private run without differential privacy. Partners
+   * refuse such a run. The audit does not, so these rules may become stricter.
+   */
+  default void refuse(TrainingRun run, Problems problems) {}
+
+  /** How many values an agent sends in a round with this mask; at most as many as the state has. */
+  UpdateShape shape(RunDefinition run, int round, MaskPublished mask);
+
+  /** How large the updates of a round may be. */
+  UpdateLimits limits(RunDefinition run, int round);
+
+  /**
+   * An agent's data as {@link #client} may see them.
+   *
+   * @param checkPeople gets their number, in a private run without differential privacy
+   * @throws DataFormatException if they do not fit the run
+   * @throws RefusedException if sums could show them
+   */
+  default AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+    return data.fit(run, checkPeople);
+  }
+
+  /** Starts what an agent computes from its prepared data. The caller closes it. */
+  ClientWork client(RunDefinition run, String agentId, AgentData data, Device device);
+
+  /** Starts what a reader does with the aggregates. */
+  ServerStep server(RunDefinition run);
+
+  /** The result for people; empty if it is a network, which is exported instead. */
+  default Optional<String> outcome(RunDefinition run, RunModel last) {
+    return Optional.empty();
+  }
+
+  /**
+   * The algorithm of a definition.
+   *
+   * @throws IllegalArgumentException if this program does not have it
+   */
+  static Algorithm of(TrainingRun run) {
+    String name = run.getAlgorithm();
+    return name == null
+        ? byDefault(RunDefinition.hasDifferentialPrivacy(run))
+        : find(name).orElseThrow(() -> illegal("This version has no algorithm '%s'.", name));
+  }
+
+  /** The algorithm of a definition that names none. */
+  static Algorithm byDefault(boolean hasDifferentialPrivacy) {
+    return find(hasDifferentialPrivacy ? "dpsgd" : "fedavg").orElseThrow();
+  }
+
+  /** The algorithm with a name. */
+  static Optional<Algorithm> find(String name) {
+    return all().stream().filter(algorithm -> algorithm.name().equals(name)).findFirst();
+  }
+
+  /** All algorithms, by name. */
+  static List<Algorithm> all() {
+    return Registered.ALL;
+  }
+
+  /** The registered algorithms, loaded once. */
+  final class Registered {
+    private static final List<Algorithm> ALL =
+        ServiceLoader.load(Algorithm.class, Algorithm.class.getClassLoader()).stream()
+            .map(ServiceLoader.Provider::get)
+            .sorted(Comparator.comparing(Algorithm::name))
+            .toList();
+
+    private Registered() {}
+  }
+}

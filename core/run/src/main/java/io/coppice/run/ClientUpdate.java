@@ -1,0 +1,51 @@
+package io.coppice.run;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.schemas.ProbeLosses;
+import java.util.Optional;
+
+/**
+ * What an agent has computed for a round.
+ *
+ * @param round the round
+ * @param maskVersion the mask of the round
+ * @param weight how much the update counts in the mean
+ * @param trainLoss mean loss over the local steps
+ * @param trainSeconds seconds of local training
+ * @param values what the log combines, such as the differences of the active parameters, in layout
+ *     order
+ * @param upload the importance that the mask decision needs, one value per parameter in layout
+ *     order; empty if the round does not ask for it
+ * @param proposedMask the result of initial pruning; empty in every other round
+ * @param probe losses before the training; empty if the run does not ask for them
+ */
+public record ClientUpdate(
+    int round,
+    int maskVersion,
+    long weight,
+    double trainLoss,
+    double trainSeconds,
+    Values values,
+    Optional<float[]> upload,
+    Optional<Mask> proposedMask,
+    Optional<ProbeLosses> probe) {
+
+  /** An update of weight 1 with nothing but its values, for the round that starts from a model. */
+  public static ClientUpdate of(RunModel model, Values values, double seconds) {
+    return new ClientUpdate(
+        model.nextRound(),
+        model.maskVersion(),
+        1,
+        0,
+        seconds,
+        values,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  /** Seconds since a value of {@link System#nanoTime}. */
+  public static double secondsSince(long nanos) {
+    return (System.nanoTime() - nanos) / 1e9;
+  }
+}

@@ -1,0 +1,15 @@
+package io.coppice.run;
+
+import io.coppice.learning.training.LocalTrainer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** The processors that an agent shares with others. Work waits until one is free. */
+public interface Device {
+
+  /** Computes on one processor. */
+  <V> V compute(Supplier<V> work) throws InterruptedException;
+
+  /** The same with a borrowed trainer for a run's network. */
+  <V> V train(RunDefinition run, Function<LocalTrainer, V> work) throws InterruptedException;
+}

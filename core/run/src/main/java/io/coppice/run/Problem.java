@@ -1,0 +1,8 @@
+package io.coppice.run;
+
+/**
+ * A mistake in a definition.
+ *
+ * @param sentence what is wrong, and what would be right
+ */
+public record Problem(String key, String sentence) {}

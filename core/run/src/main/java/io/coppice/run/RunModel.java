@@ -1,0 +1,23 @@
+package io.coppice.run;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.schemas.MaskPublished;
+
+/**
+ * The model after a round, under the mask that applies to the next round.
+ *
+ * @param round one before the run's first round for the initial model
+ * @param published the mask as it is in the log
+ * @param parameters all parameters in layout order; pruned ones have any value. Do not change them
+ */
+public record RunModel(int round, MaskPublished published, Mask mask, float[] parameters) {
+
+  /** The round that starts from this model. */
+  public int nextRound() {
+    return round + 1;
+  }
+
+  public int maskVersion() {
+    return published.getVersion();
+  }
+}

@@ -1,0 +1,65 @@
+package io.coppice.run.algorithm;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.learning.model.ParameterLayout;
+import io.coppice.learning.nn.InitialParameters;
+import io.coppice.run.Algorithm;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.Problems;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ServerStep;
+import io.coppice.run.UpdateShape;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.TrainingRun;
+
+/**
+ * Trains a network. An update is a change of its active parameters, and the server's optimiser
+ * follows their mean.
+ */
+public abstract class NetworkAlgorithm implements Algorithm {
+
+  @Override
+  public final boolean trainsNetwork() {
+    return true;
+  }
+
+  @Override
+  public ParameterLayout layout(TrainingRun run) {
+    if (!ImportedNetwork.isBuiltIn(run)) {
+      return ImportedNetwork.layout(run.getModel());
+    }
+    ParameterLayout layout = RunDefinition.architecture(run).layout();
+    checkArgument(
+        run.getModel() == null || layout.equals(ImportedNetwork.layout(run.getModel())),
+        "The network differs from that of the earlier run; start without --from.");
+    return layout;
+  }
+
+  @Override
+  public float[] initialState(RunDefinition run) {
+    Long seed = run.definition().getInitialSeed();
+    return InitialParameters.of(
+        run.architecture(), seed == null ? run.definition().getSeed() : seed);
+  }
+
+  @Override
+  public void check(RunDefinition run, Problems problems) {
+    problems.expect(
+        !run.hasExactSums(),
+        "encoding.aggregate",
+        "Algorithm %s needs means, not int64; leave the encodings out.",
+        name());
+  }
+
+  @Override
+  public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
+    return new UpdateShape(
+        run.shards(), mask.getActiveParameters(), run.uploadsIn(round) ? run.layout().size() : 0);
+  }
+
+  @Override
+  public ServerStep server(RunDefinition run) {
+    return new Optimiser(run);
+  }
+}

@@ -1,0 +1,262 @@
+package io.coppice.run.algorithm;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.ParameterLayout;
+import io.coppice.run.AgentData;
+import io.coppice.run.Algorithm;
+import io.coppice.run.Choice;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.Problems;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.ServerStep;
+import io.coppice.run.UpdateLimits;
+import io.coppice.run.UpdateShape;
+import io.coppice.run.Values;
+import io.coppice.run.privacy.FixedPoint;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.EvaluationMode;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.TrainingRun;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.stream.IntStream;
+
+/**
+ * Adds vectors of whole numbers over all agents, exactly. The state keeps the total of each round,
+ * and later rounds may depend on earlier totals.
+ */
+public abstract class SumAlgorithm implements Algorithm {
+
+  /** The largest size of an agent's value. The sum of 4,096 agents still has 62 bits. */
+  public static final long LARGEST_VALUE = 1L << 50;
+
+  /** A float holds 22 bits exactly, so the state has three for each value. */
+  private static final int PART_BITS = 22;
+
+  private static final int PARTS = 3;
+
+  /** Larger noise would be drawn too coarsely to hide the lowest bits of a sum. */
+  private static final double LARGEST_SENSITIVITY = 0x1p24;
+
+  /** More than all rounding errors of a norm. */
+  private static final double MARGIN = 1 - 1e-6;
+
+  /** The number of values in each round, at least 1. Old logs verify only if it never changes. */
+  public abstract List<Integer> lengths(TrainingRun run);
+
+  /**
+   * What some samples add to a round's total. No value may exceed {@link #LARGEST_VALUE} in size.
+   *
+   * @param data those of an agent; with differential privacy, those of one privacy unit
+   * @param earlier the totals of all earlier rounds
+   */
+  public abstract long[] sum(RunDefinition run, Dataset data, List<long[]> earlier);
+
+  /** The result for people, from the totals of all rounds. */
+  public abstract String describe(RunDefinition run, List<long[]> totals);
+
+  /**
+   * With differential privacy, the {@link #sum} of each privacy unit is clipped to this norm, at
+   * most 2^24. By default there is none, and {@code privacy.epsilon} is refused.
+   */
+  protected double sensitivity(TrainingRun run) {
+    return Double.POSITIVE_INFINITY;
+  }
+
+  @Override
+  public List<Choice> defaults() {
+    return List.of(
+        new Choice("model.network", "none", "nothing is trained"),
+        new Choice("pruning.policy", RunDefinition.CONVENTIONAL, "nothing is pruned"),
+        new Choice("evaluation.mode", "central", "agents evaluate nothing"),
+        new Choice("encoding.delta", "int64", "sums are exact"),
+        new Choice("encoding.aggregate", "int64", "sums are exact"));
+  }
+
+  @Override
+  public final OptionalInt rounds(TrainingRun run) {
+    return OptionalInt.of(lengths(run).size());
+  }
+
+  @Override
+  public final boolean trainsNetwork() {
+    return false;
+  }
+
+  @Override
+  public final ParameterLayout layout(TrainingRun run) {
+    ParameterLayout.Builder layout = ParameterLayout.builder();
+    List<Integer> lengths = lengths(run);
+    long all = lengths.stream().mapToLong(length -> length).sum();
+    checkArgument(
+        Collections.min(lengths) >= 1 && all <= Integer.MAX_VALUE / PARTS,
+        "Algorithm %s cannot add %s values; check data.columns.",
+        name(),
+        lengths);
+    for (int round = 0; round < lengths.size(); round++) {
+      layout.bias("total" + round, PARTS * lengths.get(round));
+    }
+    return layout.build();
+  }
+
+  @Override
+  public final float[] initialState(RunDefinition run) {
+    return new float[run.layout().size()];
+  }
+
+  @Override
+  public void check(RunDefinition run, Problems problems) {
+    TrainingRun definition = run.definition();
+    int rounds = lengths(definition).size();
+    problems.expect(
+        definition.getRounds() == rounds,
+        "rounds",
+        "rounds is %d; with algorithm %s it must be %d.",
+        definition.getRounds(),
+        name(),
+        rounds);
+    problems.expect(
+        run.hasExactSums(),
+        "encoding.aggregate",
+        "Algorithm %s needs int64; leave the encodings out.",
+        name());
+    boolean prunes =
+        run.firstRound() < 0
+            || IntStream.range(0, rounds).anyMatch(run::newMaskAfter)
+            || !definition.getPruning().getPolicy().equals(RunDefinition.CONVENTIONAL)
+            || definition.getStart() != null
+            || run.fleetQuantile().isPresent();
+    boolean trains =
+        definition.getModel() != null
+            || run.momentsPerParameter() > 0
+            || definition.getEvaluation().getMode() != EvaluationMode.CENTRAL;
+    problems.expect(
+        !prunes && !trains,
+        "algorithm",
+        "Algorithm %s has no network; leave out model, training, evaluation, pruning and cost.",
+        name());
+  }
+
+  @Override
+  public final UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
+    return new UpdateShape(run.shards(), length(run, round), 0);
+  }
+
+  private static int length(RunDefinition run, int round) {
+    return run.layout().tensors().get(round).size() / PARTS;
+  }
+
+  /** A large partner has large sums, so none is an outlier. */
+  @Override
+  public final UpdateLimits limits(RunDefinition run, int round) {
+    double sensitivity = sensitivity(run.definition());
+    return new UpdateLimits(
+        1,
+        Double.POSITIVE_INFINITY,
+        sensitivity <= LARGEST_SENSITIVITY ? sensitivity : Double.POSITIVE_INFINITY);
+  }
+
+  @Override
+  public final ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    return (model, _) -> Optional.of(device.compute(() -> update(run, data.train(), model)));
+  }
+
+  private ClientUpdate update(RunDefinition run, Dataset data, RunModel model) {
+    long start = System.nanoTime();
+    List<long[]> earlier = totals(run, model);
+    long[] sum =
+        run.hasDifferentialPrivacy() ? clippedSum(run, data, earlier) : sum(run, data, earlier);
+    int length = length(run, model.nextRound());
+    checkArgument(
+        sum.length == length && isWithin(sum, LARGEST_VALUE),
+        "Algorithm %s must give %d values of at most 2^50.",
+        name(),
+        length);
+    return ClientUpdate.of(model, new Values.Sum(sum), ClientUpdate.secondsSince(start));
+  }
+
+  private long[] clippedSum(RunDefinition run, Dataset data, List<long[]> earlier) {
+    double most = MARGIN * sensitivity(run.definition());
+    long[] sum = new long[length(run, earlier.size())];
+    for (int[] samples : data.records()) {
+      long[] own = sum(run, data.subset(samples), earlier);
+      double norm =
+          Math.sqrt(Arrays.stream(own).mapToDouble(value -> (double) value * value).sum());
+      double scale = norm > most ? most / norm : 1;
+      for (int i = 0; i < sum.length; i++) {
+        sum[i] += (long) (own[i] * scale); // towards 0, so the vector never grows
+      }
+    }
+    return sum;
+  }
+
+  private static boolean isWithin(long[] values, long size) {
+    return Arrays.stream(values).allMatch(value -> value >= -size && value <= size);
+  }
+
+  @Override
+  public final ServerStep server(RunDefinition run) {
+    return (round, total, _, before) -> {
+      float[] after = before.clone();
+      int next = run.layout().tensors().get(round).offset();
+      for (long value : total.longs()) {
+        for (int part = 0; part < PARTS; part++) {
+          after[next++] = (float) ((value >>> (part * PART_BITS)) & ((1 << PART_BITS) - 1));
+        }
+      }
+      return after;
+    };
+  }
+
+  /**
+   * The totals of the rounds that a state contains.
+   *
+   * @throws RefusedException if one is out of range, because somebody has sent garbage
+   */
+  public static List<long[]> totals(RunDefinition run, RunModel state) {
+    List<long[]> totals = new ArrayList<>();
+    int next = 0;
+    for (int round = 0; round < state.nextRound(); round++) {
+      long[] total = new long[length(run, round)];
+      for (int i = 0; i < total.length; i++) {
+        for (int part = 0; part < PARTS; part++) {
+          total[i] |= (long) state.parameters()[next++] << (part * PART_BITS);
+        }
+      }
+      if (!isWithin(total, FixedPoint.EXACT.limit())) {
+        throw new RefusedException(
+            AbsenceReason.LOG,
+            "The sum of round %d of run %s is out of range: an agent or a keeper has sent wrong numbers.",
+            round,
+            run.id());
+      }
+      totals.add(total);
+    }
+    return totals;
+  }
+
+  @Override
+  public final Optional<String> outcome(RunDefinition run, RunModel last) {
+    if (last.round() < run.lastRound()) {
+      throw UserError.failed(
+          "Run %s has no result: it ended after %d of %d rounds.",
+          run.id(), last.nextRound(), run.lastRound() + 1);
+    }
+    try {
+      return Optional.of(describe(run, totals(run, last)));
+    } catch (RefusedException e) {
+      throw UserError.failed(e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,92 @@
+package io.coppice.run.algorithm.dpsgd;
+
+import io.coppice.run.AgentData;
+import io.coppice.run.Choice;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.Problems;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateLimits;
+import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * DP-SGD without sampling: a round is one step along the clipped gradients of all privacy units. It
+ * never refuses data for their values, because noise does not hide a refusal.
+ */
+public final class DpSgd extends NetworkAlgorithm {
+
+  @Override
+  public String name() {
+    return "dpsgd";
+  }
+
+  @Override
+  public List<Choice> defaults() {
+    return List.of(
+        new Choice("rounds", "50", "more rounds need more noise"),
+        new Choice("pruning.policy", "none", "pruning costs accuracy under noise"),
+        new Choice("training.local-steps", "1", "a round is one step on all records"),
+        new Choice("training.batch", "1", "each record is limited by itself"),
+        new Choice("training.learning-rate", "0.1", "the most that a record adds"),
+        new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
+        new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"),
+        new Choice("training.server-learning-rate", "0.007", "small steps suit noise"));
+  }
+
+  /** Rejects what noise does not cover. */
+  @Override
+  public void check(RunDefinition defined, Problems problems) {
+    super.check(defined, problems);
+    if (!defined.hasDifferentialPrivacy()) {
+      problems.expect(false, "algorithm", "Algorithm dpsgd needs privacy.epsilon, such as 8.");
+      return;
+    }
+    TrainingRun run = defined.definition();
+    LocalTraining training = run.getTraining();
+    problems.expect(
+        training.getLocalSteps() == 1,
+        "training.local-steps",
+        "With privacy.epsilon, a second step would see the records before there is noise; leave"
+            + " training.local-steps out.");
+    // Versions that do not know epsilon stay away from a run with one sample per round.
+    problems.expect(
+        training.getBatchSize() == 1,
+        "training.batch",
+        "With privacy.epsilon, agents use all records, one at a time; leave training.batch out.");
+    problems.expect(
+        defined.upload() == DecisionUpload.NOTHING,
+        "pruning.policy",
+        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, iterative"
+            + " or snip.",
+        run.getPruning().getPolicy());
+    problems.expect(
+        defined.layout().tensors().stream().allMatch(tensor -> tensor.role().learned()),
+        "model.network",
+        "Batch normalisation mixes records, so privacy.epsilon rules it out; use a network with"
+            + " layer or group normalisation, or without any.");
+    double rate = training.getLearningRate();
+    double range = run.getPrivacy().getRange() / rate;
+    problems.expect(
+        rate >= 0.001 && rate <= 10 && range >= 1 && range <= 100_000,
+        "training.learning-rate",
+        "With privacy.epsilon, training.learning-rate must be from 0.001 to 10, and privacy.range"
+            + " 1 to 100,000 times as large; leave both out.");
+  }
+
+  @Override
+  public UpdateLimits limits(RunDefinition run, int round) {
+    return new UpdateLimits(1, Double.POSITIVE_INFINITY, run.learningRate(round));
+  }
+
+  @Override
+  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    return (model, _) ->
+        Optional.of(
+            device.train(run, trainer -> RecordWork.train(run, model, data.train(), trainer)));
+  }
+}

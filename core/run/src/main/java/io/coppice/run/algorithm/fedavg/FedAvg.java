@@ -1,0 +1,69 @@
+package io.coppice.run.algorithm.fedavg;
+
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.Problems;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateLimits;
+import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.run.settings.Consent;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateWeights;
+import java.util.Optional;
+import java.util.function.IntConsumer;
+
+/** Federated averaging: each agent takes some SGD steps, and sends the change of its model. */
+public final class FedAvg extends NetworkAlgorithm {
+
+  /**
+   * An update may always be as long as gradients of this length make it. When most agents have
+   * learned their data, the others' updates are much longer.
+   */
+  private static final double MOST_GRADIENT = 3;
+
+  @Override
+  public String name() {
+    return "fedavg";
+  }
+
+  @Override
+  public void refuse(TrainingRun run, Problems problems) {
+    SumRules.check(run, problems);
+  }
+
+  /**
+   * An agent counts by the samples of a round, or by all that it has. Initial pruning has one
+   * contributor, so there the weight only has to be plausible.
+   */
+  @Override
+  public UpdateLimits limits(RunDefinition run, int round) {
+    LocalTraining training = run.definition().getTraining();
+    long usual =
+        training.getWeights() == UpdateWeights.SAMPLES ? Long.MAX_VALUE : run.samplesPerRound();
+    double path = run.learningRate(round) * training.getLocalSteps();
+    return new UpdateLimits(
+        RunDefinition.isProposal(round) ? run.definition().getInitialPruning().getSamples() : usual,
+        MOST_GRADIENT * path,
+        Double.POSITIVE_INFINITY);
+  }
+
+  @Override
+  public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+    AgentData fitted = super.prepare(run, data, checkPeople);
+    Optional<String> fault =
+        run.isPrivate() ? Consent.scalingFault(fitted.train(), run.definition()) : Optional.empty();
+    if (fault.isPresent()) {
+      throw new RefusedException(AbsenceReason.DATA, fault.get());
+    }
+    return fitted;
+  }
+
+  @Override
+  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    return new LocalWork(run, agentId, data, device);
+  }
+}

@@ -1,0 +1,113 @@
+package io.coppice.run.algorithm.fedavg;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.training.InitialPruner;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.Values;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.InitialPruningProgress;
+import io.coppice.schemas.LocalTraining;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Initial pruning: one agent prunes the model on its own data before round 0. */
+record InitialWork(RunDefinition run, String agentId, ClientWork.Turn turn) {
+
+  /** Local rounds of initial pruning between two reports. */
+  private static final int REPORT_EVERY = 10;
+
+  /** After this share of the deadline of initial pruning, the device's speed is known. */
+  private static final double TRIAL_SHARE = 0.05;
+
+  /** The update; empty if another agent was asked meanwhile. */
+  Optional<ClientUpdate> prune(RunModel model, Dataset samples, Device device)
+      throws InterruptedException {
+    LocalTraining training = run.definition().getTraining();
+    InitialPruning stage = run.definition().getInitialPruning();
+
+    InitialPruner.Config config =
+        new InitialPruner.Config(
+            stage.getSamples(),
+            stage.getMaxRounds(),
+            stage.getEvaluateEvery(),
+            stage.getDecideEvery(),
+            stage.getStartAccuracy(),
+            stage.getStableTolerance(),
+            stage.getStableDecisions(),
+            run.definition().getPruning().getMaxDecrease(),
+            training.getBatchSize(),
+            training.getLearningRate());
+    AtomicLong start = new AtomicLong();
+    InitialPruner.Progress progress =
+        (localRound, trainAccuracy, decisions, density) -> {
+          if (localRound % REPORT_EVERY == 0) {
+            turn.report(
+                InitialPruningProgress.newBuilder()
+                    .setAgentId(agentId)
+                    .setLocalRound(localRound)
+                    .setTrainAccuracy(trainAccuracy)
+                    .setDecisions(decisions)
+                    .setDensity(density)
+                    .build());
+          }
+          return continues(localRound, ClientUpdate.secondsSince(start.get()));
+        };
+    long seed = run.definition().getSeed();
+    InitialPruner pruner = new InitialPruner(run.architecture(), run.loss(), config);
+    try {
+      InitialPruner.Result result =
+          device.compute(
+              () -> {
+                start.set(System.nanoTime());
+                return pruner.prune(samples, model.parameters(), turn.cost(), seed, progress);
+              });
+      float[] delta = result.parameters();
+      for (int i = 0; i < delta.length; i++) {
+        delta[i] -= model.parameters()[i];
+      }
+      return Optional.of(
+          new ClientUpdate(
+              model.nextRound(),
+              model.maskVersion(),
+              Math.min(stage.getSamples(), samples.size()),
+              0,
+              ClientUpdate.secondsSince(start.get()),
+              new Values.Mean(model.mask().gather(delta)),
+              Optional.empty(),
+              Optional.of(result.mask()),
+              Optional.empty()));
+    } catch (CancellationException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * A device that would not finish in time tells its speed. It continues until the coordinator asks
+   * a faster one, or until time runs out.
+   */
+  private boolean continues(int localRound, double seconds) {
+    int steps = run.definition().getTraining().getLocalSteps();
+    double roundSeconds = seconds / localRound / InitialPruner.STEPS * steps;
+    if (seconds > TRIAL_SHARE * turn.deadline()
+        && !run.prunesInTime(roundSeconds)
+        && turn.publishSpeed(roundSeconds)) {
+      turn.tooSlow(
+          "a local round takes %s, so it offers the work to others"
+              .formatted(Figures.duration(seconds / localRound)));
+    }
+    if (!turn.isAsked()) {
+      throw new CancellationException("Initial pruning was cancelled.");
+    }
+    boolean hasTime = turn.allows(seconds);
+    if (!hasTime) {
+      turn.tooSlow("it ends after " + localRound + " local rounds");
+    }
+    return hasTime;
+  }
+}

@@ -1,0 +1,188 @@
+package io.coppice.run.algorithm.fedavg;
+
+import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.engine.Network;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.LargestImportance;
+import io.coppice.learning.training.LocalUpdate;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.Values;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.ProbeLosses;
+import io.coppice.schemas.UpdateWeights;
+import java.security.SecureRandom;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What an agent computes on its data: local training, initial pruning, and the importance that mask
+ * decisions need. It is accumulated since the last upload (PruneFL), or is that of one round.
+ */
+final class LocalWork implements ClientWork {
+
+  private static final SecureRandom SECRET = new SecureRandom();
+
+  private final RunDefinition run;
+  private final String agentId;
+  private final AgentData data;
+  private final Device device;
+  private final BatchSequence batches;
+  private final LocalTraining training;
+
+  /**
+   * Importance since the last upload, all parameters in layout order; null if it is not
+   * accumulated.
+   */
+  private final float[] accumulated;
+
+  private LossProbe probe;
+
+  private List<Network.LayerChoice> choices = List.of();
+
+  LocalWork(RunDefinition run, String agentId, AgentData data, Device device) {
+    this.run = run;
+    this.agentId = agentId;
+    this.data = data;
+    this.device = device;
+
+    this.training = run.definition().getTraining();
+    this.batches = new BatchSequence(data.train().size(), run.definition().getSeed(), agentId);
+    this.accumulated = run.accumulatesImportance() ? new float[run.layout().size()] : null;
+  }
+
+  @Override
+  public long maxWeight() {
+    InitialPruning initial = run.definition().getInitialPruning();
+    return Math.max(weight(), initial == null ? 0 : initial.getSamples());
+  }
+
+  /** How much an update counts. */
+  private long weight() {
+    return training.getWeights() == UpdateWeights.SAMPLES
+        ? data.train().size()
+        : run.samplesPerRound();
+  }
+
+  @Override
+  public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
+    return RunDefinition.isProposal(model.nextRound())
+        ? new InitialWork(run, agentId, turn)
+            .prune(model, data.initialPruning().orElse(data.train()), device)
+        : Optional.of(train(model, turn));
+  }
+
+  /**
+   * If time runs out, the update has fewer steps and counts for less. Not in private runs, where
+   * all count the same.
+   */
+  private ClientUpdate train(RunModel model, Turn turn) throws InterruptedException {
+    int round = model.nextRound();
+    boolean upload = run.uploadsIn(round);
+    int[] samples = samples(round);
+    Optional<ProbeLosses> probed = probe(model, samples);
+    float[] importance =
+        upload && accumulated == null ? new float[run.layout().size()] : accumulated;
+    return device.train(
+        run,
+        trainer -> {
+          long start = System.nanoTime();
+          LocalUpdate update =
+              trainer.train(
+                  data.train(),
+                  samples,
+                  training.getLocalSteps(),
+                  model.parameters(),
+                  model.mask(),
+                  run.learningRate(round),
+                  importance,
+                  () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
+          double seconds = ClientUpdate.secondsSince(start);
+          int steps = update.steps();
+          checkSpeed(steps, seconds, turn);
+          long weight = Math.max(1, weight() * steps / training.getLocalSteps());
+          choices = trainer.choices();
+          return new ClientUpdate(
+              round,
+              model.maskVersion(),
+              weight,
+              update.meanLoss(),
+              seconds,
+              new Values.Mean(update.activeDelta()),
+              upload ? Optional.of(uploaded(importance, model)) : Optional.empty(),
+              Optional.empty(),
+              probed.filter(losses -> losses.getSamples() <= weight));
+        });
+  }
+
+  private void checkSpeed(int steps, double seconds, Turn turn) {
+    int all = training.getLocalSteps();
+    if (steps < all) {
+      turn.tooSlow(
+          "it trained %d of %d steps; all would take %s"
+              .formatted(steps, all, Figures.duration(seconds * all / steps)));
+    }
+  }
+
+  /**
+   * The samples of a round. In a private run nobody else knows them. Otherwise the same run,
+   * started twice, once without this agent, would differ by its update.
+   */
+  private int[] samples(int round) {
+    return run.isPrivate()
+        ? SECRET.ints(run.samplesPerRound(), 0, data.train().size()).toArray()
+        : batches.indices(round, training.getLocalSteps(), training.getBatchSize());
+  }
+
+  /** The importance that the run asks for. Accumulated importance restarts from zero. */
+  private float[] uploaded(float[] gathered, RunModel model) {
+    float[] importance = gathered.clone();
+    if (gathered == accumulated) {
+      Arrays.fill(accumulated, 0f);
+    }
+    Double share = run.definition().getPruning().getImportanceShare();
+    if (share != null) {
+      LargestImportance.keep(model.mask(), importance, share);
+    }
+    return importance;
+  }
+
+  private Optional<ProbeLosses> probe(RunModel model, int[] samples) throws InterruptedException {
+    Double density = model.published().getProbeDensity();
+    if (density == null || run.isPrivate()) { // a forged mask must not make it publish losses
+      return Optional.empty();
+    }
+    if (probe == null) {
+      probe = new LossProbe(run, data.train());
+    }
+    return device.compute(() -> probe.losses(model, density, samples));
+  }
+
+  /** The model before this round is what the next one is compared with. */
+  @Override
+  public void folded(int round, float[] before, Mask mask) {
+    if (probe != null) {
+      probe.folded(round, before, mask);
+    }
+  }
+
+  @Override
+  public List<Network.LayerChoice> choices() {
+    return choices;
+  }
+
+  @Override
+  public void close() {
+
+    if (probe != null) {
+      probe.close();
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package io.coppice.agent;
+
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
+import io.coppice.run.Values;
+import io.coppice.run.log.UpdateRecords;
+import io.coppice.run.privacy.Blinder;
+import io.coppice.schemas.Basis;
+import io.coppice.schemas.Blinding;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.UpdateSubmitted;
+import java.nio.ByteBuffer;
+import java.security.PrivateKey;
+import java.util.Optional;
+
+/**
+ * Turns an agent's updates into signed records.
+ *
+ * @param basis what they were computed from
+ */
+record UpdateEncoder(RunDefinition run, String agentId, Basis basis, PrivateKey key) {
+
+  /** The records in an open run. */
+  UpdateRecords open(ClientUpdate update) {
+    UpdateSubmitted statement = statement(update);
+    statement.setTrainLoss(update.trainLoss());
+    statement.setTrainSeconds(update.trainSeconds());
+    return records(
+        update,
+        statement,
+        (kind, _, from, count) ->
+            switch (values(update, kind)) {
+              case Values.Sum sum -> sum.encode(from, count);
+              case Values.Mean mean ->
+                  LogTensors.encoding(run.encoding(kind)).encode(mean.floats(), from, count);
+            });
+  }
+
+  /**
+   * The records in a private run. Loss and seconds would tell how well the model knows the agent's
+   * data, and how fast its device is.
+   *
+   * @param start digest of the model that the round started from
+   */
+  UpdateRecords blinded(ClientUpdate update, Blinder blinder, ByteBuffer start) {
+    UpdateSubmitted statement = statement(update);
+    statement.setBlinding(new Blinding(start, blinder.encapsulations()));
+    return records(
+        update,
+        statement,
+        (kind, shard, from, count) ->
+            switch (values(update, kind)) {
+              case Values.Sum sum -> blinder.blind(kind, shard, sum.encode(from, count));
+              case Values.Mean mean -> blinder.blind(kind, shard, mean.floats(), from, count);
+            });
+  }
+
+  private UpdateSubmitted statement(ClientUpdate update) {
+    return UpdateRecords.statement(run, update.round(), agentId)
+        .setMaskVersion(update.maskVersion())
+        .setWeight(update.weight())
+        .setProposedMask(update.proposedMask().map(LogTensors::toLog).orElse(null))
+        .setProbe(update.probe().orElse(null))
+        .setBasis(basis)
+        .build();
+  }
+
+  private UpdateRecords records(
+      ClientUpdate update, UpdateSubmitted statement, UpdateRecords.Encoder encoder) {
+    UpdateShape shape =
+        new UpdateShape(
+            run.shards(), update.values().size(), update.upload().map(all -> all.length).orElse(0));
+    return UpdateRecords.of(run, shape, statement, encoder, Optional.of(key));
+  }
+
+  private static Values values(ClientUpdate update, ShardKind kind) {
+    return kind == ShardKind.DELTA
+        ? update.values()
+        : new Values.Mean(update.upload().orElseThrow());
+  }
+}
