@@ -104,8 +104,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
       printClasses(data, spec.classes(), out);
     } else {
       out.printf(
-          "The labels are so many different numbers that a model will predict the number: mean %s,"
-              + " deviation %s.%n",
+          "A model will predict the number: mean %s, deviation %s.%n",
           number(spec.target().get().mean()), number(spec.target().get().deviation()));
     }
   }

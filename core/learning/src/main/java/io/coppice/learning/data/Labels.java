@@ -234,12 +234,26 @@ public record Labels(
 
   /** The same labels as numbers to predict, if they are too many for classes. */
   public Labels orNumbers() {
-    if (!areTooMany(classes.size(), ids.length) || !names().stream().allMatch(Labels::isNumber)) {
+    boolean haveFractions =
+        classes.size() > MOST_FEW_CLASSES && !names().stream().allMatch(Labels::isWhole);
+    if (!(haveFractions || areTooMany(classes.size(), ids.length))
+        || !names().stream().allMatch(Labels::isNumber)) {
       return this;
     }
     IntStream samples = IntStream.range(0, ids.length).filter(this::isLabelled);
     return scaledBy(
         Moments.target(samples.mapToDouble(i -> Double.parseDouble(name(i))).toArray()));
+  }
+
+  /** Arrays have no title that tells numbered classes from a quantity. */
+  static void noteNumbered(List<String> classes, Notes notes) {
+    if (classes.size() > MOST_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
+      Target scale = Moments.target(classes.stream().mapToDouble(Double::parseDouble).toArray());
+      notes.add(
+          "The labels are %,d different numbers, and each is a class. If they measure something, add"
+              + " --set data.target.mean=%s --set data.target.deviation=%s",
+          classes.size(), Notation.plain(scale.mean()), Notation.plain(scale.deviation()));
+    }
   }
 
   /** Warns of classes such as {@code scab|rust}, which are made of others. */

@@ -87,6 +87,9 @@ public interface Samples {
 
   /** How a run should prepare {@code data}, a view of these samples. */
   default DataSpec propose(Dataset data, List<String> classes, Notes notes) {
+    if (!areImages()) {
+      Labels.noteNumbered(classes, notes);
+    }
     return DataSpec.ofClasses(classes).scaledBy(usualScaling(data));
   }
 

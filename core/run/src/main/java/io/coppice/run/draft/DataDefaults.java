@@ -116,7 +116,9 @@ public final class DataDefaults {
   }
 
   /** The samples as the draft's network takes them. */
-  public static Dataset shaped(Dataset data, RunDraft draft) {
+  public static Dataset shaped(Dataset found, RunDraft draft) {
+    boolean wantsClasses = found.target().isPresent() && !draft.data("classes").classes().isEmpty();
+    Dataset data = wantsClasses ? found.labelledBy(Optional.empty(), Optional.empty()) : found;
     return UserError.reading(
         "--data",
         () ->

@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -25,6 +26,9 @@ record ClassColumn(Optional<Column> column, String remark) {
 
   /** Columns with more values are rarely classes. */
   private static final int MOST_CLASSES = 20;
+
+  /** As in ImageNet. More numbers are no classes, whatever their title. */
+  private static final int MOST_NUMBERED = 1000;
 
   private static final int MOST_SHOWN = 4;
 
@@ -187,8 +191,9 @@ record ClassColumn(Optional<Column> column, String remark) {
     }
     Column found = column.get();
     List<Double> limits = table.options().ranges();
-    boolean areMany = Labels.areTooMany(found.different(), found.filled());
-    if (limits.isEmpty() && (!found.hasWords() || areNumbers.orElse(areMany))) {
+
+    if (limits.isEmpty()
+        && (!found.hasWords() || areNumbers.orElseGet(() -> isQuantity(table, found)))) {
       return numbers(table, found, rows);
     }
     Labels.Builder labels = new Labels.Builder();
@@ -196,6 +201,37 @@ record ClassColumn(Optional<Column> column, String remark) {
       labels.add(name(table, found, row, false), () -> table.place(row));
     }
     return labels.build();
+  }
+
+  /** Many different numbers are a quantity, unless the title says that they number classes. */
+  private static boolean isQuantity(Table table, Column label) {
+    if (table.options().predict().isPresent()) {
+      return table.options().predict().get().equals("number");
+    }
+    boolean areCodes =
+        label.areWhole()
+            && label.different() <= MOST_NUMBERED
+            && (Role.namesClasses(label) || table.marked().equals(Optional.of(label.name())));
+    return Labels.areTooMany(label.different(), label.filled())
+        || (label.isNumber() && label.different() > MOST_CLASSES && !areCodes);
+  }
+
+  /** Says how a label of many numbers is read, and how to get the other reading. */
+  void noteGuess(TableOptions options, Labels labels, Notes notes) {
+    if (options.predict().isEmpty()
+        && labels.classes().size() > MOST_CLASSES
+        && options.ranges().isEmpty()
+        && column.orElseThrow().isNumber()) {
+      notes.add(
+          labels.target().isPresent()
+              ? "%s has %,d different numbers, so the model predicts a number. For classes, write"
+                  + " 'predict: classes' or 'ranges: [LIMIT, ...]' in %s."
+              : "%s has %,d different numbers, and each is a class. If they measure something,"
+                  + " write 'predict: number' in %s.",
+          column.get().name(),
+          labels.classes().size(),
+          TableOptions.FILE);
+    }
   }
 
   /** A row's class, or its number as text; empty if it has none. */
@@ -218,8 +254,11 @@ record ClassColumn(Optional<Column> column, String remark) {
       return Labels.unknown(
           rows.length,
           format(
-              "%s: %s has too many different words to hold the classes.",
-              table.file(), column.name()));
+              Labels.areTooMany(column.different(), column.filled())
+                  ? "%s: %s has too many different words to hold the classes."
+                  : "%s: %s has words, so it is no number to predict.",
+              table.file(),
+              column.name()));
     }
     Labels.Builder labels = new Labels.Builder();
     for (int row : rows) {

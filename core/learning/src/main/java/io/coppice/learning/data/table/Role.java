@@ -60,6 +60,10 @@ enum Role {
   private static final String KIND =
       "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r)";
 
+  private static final String CLASS =
+      "(.* )?(labels?|class(es)?|klasse|code|species|letter|character|cluster|group|topic|fault)"
+          + "( (nr|no|number|index|idx))?";
+
   private static final String INDEX = "index|index level \\d+|level 0|unnamed 0.*|row ?(id|names)";
   private static final String SPLIT = "(data )?split|(k|cv)? ?fold|is (train|test|valid)";
   private static final String PART = "(?i)(train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out";
@@ -99,6 +103,11 @@ enum Role {
   static boolean surelyNamesPeople(Column column) {
     return title(column.name()).matches(String.join("|", PERSON, ID, NUMBERED))
         && column.different() >= MANY;
+  }
+
+  /** Whether the title of a label says that its numbers are names. */
+  static boolean namesClasses(Column label) {
+    return title(label.name()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
   }
 
   /** "PatientID" and "patient_id" both become "patient id". */

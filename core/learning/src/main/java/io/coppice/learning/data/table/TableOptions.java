@@ -30,6 +30,7 @@ import org.yaml.snakeyaml.error.YAMLException;
  * ones. Most are for files whose layout Coppice does not find out by itself.
  *
  * @param label name of the column with the classes
+ * @param predict "classes" or "number"; empty if the label decides
  * @param ignore columns to leave out
  * @param together a column that names people or things
  * @param keep columns that are features, although they look like names, dates or row numbers
@@ -44,6 +45,7 @@ import org.yaml.snakeyaml.error.YAMLException;
  */
 public record TableOptions(
     Optional<String> label,
+    Optional<String> predict,
     List<String> ignore,
     Optional<String> together,
     List<String> keep,
@@ -77,6 +79,8 @@ public record TableOptions(
         separator.orElse(",").length() == 1,
         "separator must be a single character or the word tab.");
     checkArgument(decimal.orElse(".").matches("[.,]"), "decimal must be \".\" or \",\".");
+    checkArgument(
+        predict.orElse("number").matches("classes|number"), "predict must be classes or number.");
     String charset = encoding.orElse("UTF-8");
     checkArgument(
         Charset.forName(charset, null) != null,
@@ -129,7 +133,7 @@ public record TableOptions(
     return wrong instanceof UnrecognizedPropertyException
         ? format(
             "There is no option %s; choose from label, ignore, together, keep, window, stride,"
-                + " gaps, ranges, encoding, separator, decimal, header.",
+                + " gaps, predict, ranges, encoding, separator, decimal, header.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
   }

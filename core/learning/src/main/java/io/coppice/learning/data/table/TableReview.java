@@ -248,6 +248,7 @@ final class TableReview {
 
   private void tell() {
     notes.addIf(!samples.classes().remark().isEmpty(), samples.classes().remark());
+    samples.classes().noteGuess(samples.table().options(), labels, notes);
     notes.addIf(!reasons.isEmpty(), leftOut());
     int[] ids = labels.ids();
     long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
