@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.schemas.TrainingRun;
@@ -79,5 +81,26 @@ class OddTablesTest {
     write("a.csv", "x,target", 300, i -> value() + "," + i % 25);
     RunDraft draft = new RunDraft().set("data.classes=" + DataSpec.numbered(25).classes());
     assertThat(LogData.read(define(demo("iid", draft), draft)).classes()).hasSize(25);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "site, 12, 600",
+    "ward_id, 30, 600",
+    "patient, 12, 12",
+    "device, 12, 12",
+    "site, 60, 60"
+  })
+  void fewPlacesAreNoPeople(String title, int names, int people) throws IOException {
+    write("a.csv", title + ",x,label", 600, i -> "w" + i % names + "," + value() + "," + i % 2);
+    assertThat(Datasets.open(directory, Split.TRAIN).records().length).isEqualTo(people);
+    assertThat(check().contains("same " + title + " count as one person")).isEqualTo(people < 50);
+  }
+
+  @Test
+  void patientsOfWardsMayBeEqualByChance() throws IOException {
+    write(
+        "a.csv", "site,x,label", 600, i -> "w" + i % 12 + "," + random.nextInt(900) + "," + i % 2);
+    assertThat(check()).contains("Equal samples stay together").doesNotContain("private run needs");
   }
 }

@@ -59,6 +59,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
         own.flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::person))
             .distinct()
             .count(),
+        data,
         out);
     out.println();
     printLabels(data, spec, out);
@@ -81,11 +82,11 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
         needsMlp ? " --model mlp" : "");
   }
 
-  private static void printIfFew(long people, PrintWriter out) {
-    if (people < Consent.LEAST_SAMPLES) {
+  private static void printIfFew(long people, Dataset data, PrintWriter out) {
+    if (people < SumRules.LEAST_SAMPLES) {
       out.printf(
-          "There are %d different people or samples. A private run needs %d of each partner.%n",
-          people, Consent.LEAST_SAMPLES);
+          "There are %d different people or samples. A private run needs %d of each partner.%s%n",
+          people, SumRules.LEAST_SAMPLES, data.aboutPeople());
     }
   }
 
@@ -93,7 +94,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   public static void printFit(Path path, Dataset fitted, Path file, PrintWriter out) {
     out.printf("%s fits %s.%n", path, file);
     fitted.notes().forEach(out::println);
-    printIfFew(fitted.people(), out);
+    printIfFew(fitted.people(), fitted, out);
     out.println();
     printLabels(fitted, fitted.spec(), out);
     out.printf("%nStart your agent with:%n  export COPPICE_AGENT_DATA=%s%n", Shell.quoted(path));

@@ -93,8 +93,8 @@ public final class OwnData {
     if (usable.people() < LEAST && !home.hasConsented() && home.limit().isEmpty()) {
       throw new DataFormatException(
           "%s has %d samples of different people; a private run needs at least %d, or the"
-              + " sum could show them.",
-          path, usable.people(), LEAST);
+              + " sum could show them.%s",
+          path, usable.people(), LEAST, usable.aboutPeople());
     }
     Dataset chosen = new Lots(home, data).choose(usable);
     String columns =

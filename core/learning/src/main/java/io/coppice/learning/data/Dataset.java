@@ -205,6 +205,19 @@ public final class Dataset {
     return people.column();
   }
 
+  /** Who counts as one of the {@link #people}, as sentences to append; empty without names. */
+  public String aboutPeople() {
+    return people
+        .column()
+        .map(
+            name ->
+                format(
+                    " All samples with the same %s count as one person. If that is wrong, name the"
+                        + " right column with 'together: COLUMN' in data.yaml, or write 'keep: [%1$s]'.",
+                    name))
+        .orElse("");
+  }
+
   /** What counts as one of the {@link #records}, in a sentence. */
   public String aboutRecords() {
     return people
@@ -353,11 +366,11 @@ public final class Dataset {
   }
 
   /**
-   * What a sample has in a column, as a number. Equal cells have the same one.
+   * What a sample has in a column; empty for a missing value.
    *
    * @throws DataFormatException if there is no such column
    */
-  public int cell(int index, String column) {
+  public String cell(int index, String column) {
     return people.cell(at(index), column);
   }
 

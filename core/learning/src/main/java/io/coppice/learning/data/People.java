@@ -81,7 +81,7 @@ public class People {
   protected void checkWindows() {}
 
   /** See {@link Dataset#cell}. */
-  protected int cell(int sample, String name) {
+  protected String cell(int sample, String name) {
     throw new DataFormatException("There is no column %s: these data are no table.", name);
   }
 

@@ -95,7 +95,7 @@ public final class NamedPeople extends People {
     }
     List<Integer> sizes =
         column.counts().values().stream().sorted(Comparator.reverseOrder()).toList();
-    if (sizes.size() < LEAST_GROUPS || sizes.getFirst() == 1) {
+    if (Role.namesPlaces(column) || sizes.size() < LEAST_GROUPS || sizes.getFirst() == 1) {
       return false;
     }
     int second = sizes.get(1);
@@ -153,7 +153,13 @@ public final class NamedPeople extends People {
   protected void joinRelated() {
     boolean areNamed = false;
     for (Column column : names) {
-      if (column.different() > 1 && column.different() < column.filled()) {
+      boolean repeats = column.different() > 1 && column.different() < column.filled();
+      if (repeats && Role.namesPlaces(column)) {
+        notes.add(
+            "Samples with the same %s do not stay together for tests: it names places. If it names"
+                + " people, write 'together: %1$s' in data.yaml.",
+            column.name());
+      } else if (repeats) {
         areNamed |= join("Samples with the same " + column.name(), sample -> name(column, sample));
         notes.addIf(column.missing() > 0, "%,d rows have no %s.", column.missing(), column.name());
       }
@@ -170,7 +176,7 @@ public final class NamedPeople extends People {
   }
 
   @Override
-  protected int cell(int sample, String name) {
+  protected String cell(int sample, String name) {
     return table.isEmpty() ? super.cell(sample, name) : table.get().cell(rows[sample], name);
   }
 

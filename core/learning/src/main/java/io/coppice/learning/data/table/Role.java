@@ -48,6 +48,11 @@ enum Role {
               + "|(first|last|sur|given|family|vor|nach) ?name|pr[eé]nom"
               + "|dob|date of birth|birth ?da(te|y)|geburtsdatum");
 
+  private static final String PLACE =
+      NOUN.formatted(
+          "(study |trial )?(site|cent(er|re))|hospital|clinic|klinik|ward|station|department|lab"
+              + "|institution|facility|plant|factory|fleet|school|branch|store|bank|standort"
+              + "|city|town|county|district|region|state|country");
   private static final String ID = "(.* )?(ids?|uuid|guid|identifi(er|ant))|id .*";
 
   /** These name things only if they have many values. */
@@ -108,6 +113,13 @@ enum Role {
   /** Whether the title of a label says that its numbers are names. */
   static boolean namesClasses(Column label) {
     return title(label.name()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
+  }
+
+  /** Whether a column names a few places, each with many people. Many sites may be homes. */
+  static boolean namesPlaces(Column column) {
+    return column.role() == THINGS
+        && column.different() < MANY
+        && title(column.name()).matches(PLACE);
   }
 
   /** "PatientID" and "patient_id" both become "patient id". */

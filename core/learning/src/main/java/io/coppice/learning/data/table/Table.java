@@ -136,7 +136,7 @@ public final class Table {
   }
 
   /** The word that a column has in the sample that ends with this row. */
-  int cell(int last, String name) {
+  String cell(int last, String name) {
     Column column = column(name);
     if (!column.hasWords()) {
       throw new DataFormatException("%s: %s has too many different values.", file(), name);
@@ -147,7 +147,7 @@ public final class Table {
           "%sThe next %d rows are one sample, but differ in %s; write a file for each value.",
           place(start), options.window(), name);
     }
-    return column.word(last);
+    return column.text(last);
   }
 
   /** Names of columns for a message. */
