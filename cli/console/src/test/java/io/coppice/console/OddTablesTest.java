@@ -1,6 +1,7 @@
 package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
@@ -10,6 +11,7 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateWeights;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tables with labels, sites and values that are easy to misread. All rows are made up. */
 class OddTablesTest {
@@ -102,5 +105,34 @@ class OddTablesTest {
     write(
         "a.csv", "site,x,label", 600, i -> "w" + i % 12 + "," + random.nextInt(900) + "," + i % 2);
     assertThat(check()).contains("Equal samples stay together").doesNotContain("private run needs");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {4, 10, 12})
+  void eachSiteGetsAnAgentAlsoInAPrivateRun(int sites) throws IOException {
+    write(
+        "a.csv", "hospital,x,label", 100 * sites, i -> "h" + i / 100 + "," + value() + "," + i % 2);
+    RunDraft draft = new RunDraft().set("privacy=true");
+    LocalData data = demo("by:hospital", draft);
+    assertThat(data.share(define(data, draft))).hasSize(sites);
+    assertThat(data.notes(define(data, draft.set("agents.expected=3"))))
+        .anyMatch(note -> note.startsWith(sites + " sites share 3 agents"));
+  }
+
+  @Test
+  void aTinySiteIsNamedAndCountsByItsRows() throws IOException {
+    write(
+        "train.csv",
+        "region,x,target",
+        602,
+        i -> "abcd".charAt(i / 200) + "," + value() + "," + value());
+    write("test.csv", "region,x,target", 50, _ -> "a," + value() + "," + value());
+    RunDraft draft = new RunDraft();
+    assertThat(define(demo("by:region", draft), draft).getTraining().getWeights())
+        .isEqualTo(UpdateWeights.SAMPLES);
+    RunDraft secure = draft.set("privacy=true");
+    LocalData data = demo("by:region", secure);
+    assertThatThrownBy(() -> data.share(define(data, secure)))
+        .hasMessageContaining("d (2 samples)");
   }
 }

@@ -83,10 +83,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   }
 
   private static void printIfFew(long people, Dataset data, PrintWriter out) {
-    if (people < SumRules.LEAST_SAMPLES) {
+    if (people < Consent.LEAST_SAMPLES) {
       out.printf(
           "There are %d different people or samples. A private run needs %d of each partner.%s%n",
-          people, SumRules.LEAST_SAMPLES, data.aboutPeople());
+          people, Consent.LEAST_SAMPLES, data.aboutPeople());
     }
   }
 

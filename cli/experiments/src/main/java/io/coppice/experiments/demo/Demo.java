@@ -20,6 +20,7 @@ import io.coppice.run.view.Protection;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateWeights;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
@@ -68,7 +69,9 @@ public record Demo(
     data.prepare("--dir", directory, openLogFile);
     DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(w -> say("%s", w));
     data.notes(run.build()).forEach(note -> say("%s", note));
-    warnOfFewSamples(shares, run.getTraining().getBatchSize());
+    if (run.getTraining().getWeights() == UpdateWeights.EQUAL && !draft.isPrivate()) {
+      warnOfFewSamples(shares, run.getTraining().getBatchSize());
+    }
     DataDefaults.explain(data.choices(), draft, out);
     Interruptible.run(
         () -> {
@@ -92,7 +95,7 @@ public record Demo(
     if (few.getCount() > 0) {
       say(
           "%d of %d agents have fewer samples than a batch of %d; the smallest has %d. Their"
-              + " updates say little about the others' data.",
+              + " updates count like all others; --set training.weights=samples changes that.",
           few.getCount(), shares.size(), batch, few.getMin());
     }
   }

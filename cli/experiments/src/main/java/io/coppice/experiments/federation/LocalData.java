@@ -53,6 +53,7 @@ public final class LocalData {
   private final Options options;
   private final String partition;
   private final Partitioner partitioner;
+  private final Sites sites;
   private final Dataset train;
   private final Dataset test;
   private final boolean isHeldOut;
@@ -112,7 +113,13 @@ public final class LocalData {
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     this.partitioner = UserError.reading("--partition", () -> Partitioners.parse(partition));
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));
-    this.choices = hasDefaults ? choices(parts, draft) : List.of();
+    this.sites = new Sites(UserError.reading("--partition", () -> partitioner.sites(train)));
+    this.choices =
+        Stream.concat(
+                hasDefaults ? choices(parts, draft).stream() : sites.agents().stream(),
+                sites.weights(draft).stream())
+            .filter(choice -> DataDefaults.isOpen(choice, draft))
+            .toList();
     this.proposal = UserError.reading("--data", train::proposal);
     this.notes = Stream.concat(parts.notes().stream(), proposal.notes().stream()).toList();
   }
@@ -123,12 +130,12 @@ public final class LocalData {
 
   private List<Choice> choices(Datasets.Parts parts, RunDraft draft) {
     int rows = samples(parts);
-    Choice agents = DataDefaults.agents(rows, train.groups().length);
+    Choice agents =
+        sites.agents().orElseGet(() -> DataDefaults.agents(rows, train.groups().length));
     String expected = draft.text(agents.key()).orElse(agents.value());
     int count = expected.matches("[1-9]\\d{0,8}") ? Integer.parseInt(expected) : 1;
     return Stream.concat(
             Stream.of(agents), DataDefaults.training(train, rows, train.size() / count).stream())
-        .filter(choice -> DataDefaults.isOpen(choice, draft))
         .toList();
   }
 
@@ -138,7 +145,7 @@ public final class LocalData {
     Stream<String> fitted =
         isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).fit(test).notes().stream();
     return Stream.concat(
-            notes.stream(),
+            Stream.concat(notes.stream(), sites.notes(run).stream()),
             fitted.filter(note -> !notes.contains(note)).map(note -> "Test data: " + note))
         .toList();
   }
@@ -223,7 +230,7 @@ public final class LocalData {
   }
 
   /** Otherwise agents would refuse, and the run would wait for them. */
-  private static void checkPeople(RunDefinition run, List<AgentData> agents) {
+  private void checkPeople(RunDefinition run, List<AgentData> agents) {
     int fewest =
         agents.stream()
             .map(agent -> UserError.reading("--data", () -> run.fitToTrain(agent.train())))
@@ -233,8 +240,8 @@ public final class LocalData {
     if (fewest < Consent.LEAST_SAMPLES) {
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"
-              + " --no-privacy.",
-          fewest, Consent.LEAST_SAMPLES);
+              + " --no-privacy.%s%s",
+          fewest, Consent.LEAST_SAMPLES, sites.adviceIfSmall(), train.aboutPeople());
     }
   }
 

@@ -2,6 +2,7 @@ package io.coppice.learning.data.partition;
 
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
+import java.util.Map;
 
 /** A way to divide the samples of a data set among agents. */
 @FunctionalInterface
@@ -27,5 +28,13 @@ public interface Partitioner {
    */
   default Dataset prepare(Dataset data) {
     return data;
+  }
+
+  /**
+   * The samples of each site by its name, in the order of the agents; empty unless a column divides
+   * the data.
+   */
+  default Map<String, int[]> sites(Dataset data) {
+    return Map.of();
   }
 }

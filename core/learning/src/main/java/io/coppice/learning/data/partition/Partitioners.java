@@ -11,7 +11,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
@@ -107,9 +110,20 @@ public final class Partitioners {
     }
 
     @Override
+    public Map<String, int[]> sites(Dataset data) {
+      Map<String, Integer> first = new HashMap<>();
+      Map<String, int[]> sites = new LinkedHashMap<>();
+      for (int[] own : data.groupedBy(i -> first.computeIfAbsent(data.cell(i, column), _ -> i))) {
+        String name = data.cell(own[0], column);
+        sites.put(name.isEmpty() ? "(no " + column + ")" : name, own);
+      }
+      return sites;
+    }
+
+    @Override
     public int[][] split(Dataset data, int agents, long seed) {
       checkAgents(data, agents);
-      int[][] groups = data.groupedBy(i -> data.cell(i, column));
+      int[][] groups = sites(data).values().toArray(int[][]::new);
       checkArgument(
           agents <= groups.length,
           "%s has %d different values to train on; that is too few for %d agents.",
