@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.partition.HoldOut;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
@@ -10,6 +11,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
@@ -81,13 +83,16 @@ final class DeviceData {
           "--hold-out is %s, which leaves none of %d samples to train on.", holdOut, own.size());
     }
     int[] order = new SplitMix64(SplitMix64.seed(seed, part)).permutation(groups.length);
-    int[] kept = samples(groups, Arrays.stream(order).skip(heldOut));
-    int[] aside = samples(groups, Arrays.stream(order).limit(heldOut));
+    BitSet chosen =
+        HoldOut.latest(own, holdOut)
+            .orElseGet(
+                () ->
+                    Arrays.stream(order)
+                        .limit(heldOut)
+                        .flatMap(group -> Arrays.stream(groups[group]))
+                        .collect(BitSet::new, BitSet::set, BitSet::or));
+    int[] kept = IntStream.range(0, own.size()).filter(i -> !chosen.get(i)).toArray();
+    int[] aside = chosen.stream().toArray();
     return new AgentData(own.subset(kept), Optional.of(own.subset(aside)), Optional.empty());
-  }
-
-  /** Keeps the order of the data, as without a hold-out. */
-  private static int[] samples(int[][] groups, IntStream chosen) {
-    return chosen.flatMap(group -> Arrays.stream(groups[group])).sorted().toArray();
   }
 }

@@ -71,7 +71,14 @@ public final class LocalData {
    * @throws UserError naming the option that is wrong
    */
   public LocalData(Options options, RunDraft draft) {
-    this(options, draft, () -> Datasets.parts(options.path(), DataDefaults.label(draft)));
+    this(
+        options,
+        draft,
+        () ->
+            Datasets.parts(
+                options.path(),
+                DataDefaults.label(draft),
+                data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
   }
 
   /**

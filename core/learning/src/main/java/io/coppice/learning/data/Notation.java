@@ -68,8 +68,13 @@ public enum Notation {
 
   /** The number in a cell; NaN if it is none. */
   public float number(String text) {
+    return (float) exact(text);
+  }
+
+  /** The same with all digits, as times need them. */
+  public double exact(String text) {
     double simple = simple(text);
-    return (float) (Double.isNaN(simple) ? general(text) : simple);
+    return Double.isNaN(simple) ? general(text) : simple;
   }
 
   /** Most cells are digits with at most one mark. Returns NaN for all others. */

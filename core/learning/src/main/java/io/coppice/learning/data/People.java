@@ -85,6 +85,16 @@ public class People {
     throw new DataFormatException("There is no column %s: these data are no table.", name);
   }
 
+  /** Empty without times, and if tests can have other people or machines than training. */
+  public Optional<Timeline> timeline() {
+    return Optional.empty();
+  }
+
+  /** Whether successive samples nearly repeat each other, and nothing keeps them together. */
+  public boolean areNeighboursAlike() {
+    return false;
+  }
+
   /** Calls {@link #join} for samples that differ, but belong together. */
   protected void joinRelated() {}
 

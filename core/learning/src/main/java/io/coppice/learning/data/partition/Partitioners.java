@@ -82,12 +82,12 @@ public final class Partitioners {
   }
 
   /** The samples of the groups in a slice of an order. */
-  public static IntStream samples(List<int[]> groups, int[] order, int from, int to) {
+  static IntStream samples(List<int[]> groups, int[] order, int from, int to) {
     return Arrays.stream(order, from, to).flatMap(group -> Arrays.stream(groups.get(group)));
   }
 
   /** The groups of each class. A group with several classes counts for the rarest one. */
-  public static List<List<int[]>> byClass(Dataset data) {
+  static List<List<int[]>> byClass(Dataset data) {
     Function<Integer, Integer> label =
         i -> data.target().isPresent() ? 0 : Math.max(0, data.label(i));
     int[] counts = new int[data.classes()];

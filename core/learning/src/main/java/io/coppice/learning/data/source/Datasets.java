@@ -6,25 +6,31 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.partition.Partitioners;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Timeline;
+import io.coppice.learning.data.partition.HoldOut;
 import io.coppice.learning.data.table.TableSamples;
-import io.coppice.learning.random.SplitMix64;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.BitSet;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Opens data sets. The files show the format, so most users need no options. */
 public final class Datasets {
 
-  /** Without test data, every fifth sample is held out. */
-  private static final int HELD_OUT = 5;
+  /** Without test data, this share is held out. */
+  private static final double HELD_OUT = 0.2;
 
   private Datasets() {}
 
@@ -37,10 +43,32 @@ public final class Datasets {
 
     /** What a person should know about both parts. */
     public List<String> notes() {
-      return Stream.of(train.notes(), test.notes(), train.notesOnDividing(test), untested())
+      return Stream.of(
+              train.notes(), test.notes(), train.notesOnDividing(test), untested(), early())
           .flatMap(List::stream)
           .distinct()
           .toList();
+    }
+
+    /** The owner's own test rows may lie between the training rows of a log. */
+    private List<String> early() {
+      if (isHeldOut) {
+        return List.of();
+      }
+      DoubleSummaryStatistics trained = times(train).summaryStatistics();
+      long count =
+          times(test).filter(time -> time > trained.getMin() && time < trained.getMax()).count();
+      return count > 0 && train.grouping().areNeighboursAlike()
+          ? List.of(
+              format(
+                  "%,d of %,d test rows lie between training rows in time. Results may look too good.",
+                  count, test.size()))
+          : List.of();
+    }
+
+    private static DoubleStream times(Dataset data) {
+      return data.grouping().timeline().filter(Timeline::isAbsolute).stream()
+          .flatMapToDouble(own -> Arrays.stream(data.positions()).mapToDouble(own.times()));
     }
 
     private List<String> untested() {
@@ -101,10 +129,21 @@ public final class Datasets {
    * @throws DataFormatException as {@link #open} does
    */
   public static Parts parts(Path path, Optional<String> label) {
-    return reading(path, () -> parts(path, Formats.at(path, label)));
+    return parts(path, label, _ -> Map.of());
   }
 
-  private static Parts parts(Path path, DataSource source) {
+  /**
+   * The same for data of several sites, which may cover different periods.
+   *
+   * @param sites as {@code Partitioner.sites}; each gives its own latest samples for tests
+   */
+  public static Parts parts(
+      Path path, Optional<String> label, Function<Dataset, Map<String, int[]>> sites) {
+    return reading(path, () -> parts(path, Formats.at(path, label), sites));
+  }
+
+  private static Parts parts(
+      Path path, DataSource source, Function<Dataset, Map<String, int[]>> sites) {
     Dataset found = source.train().get();
     Optional<Dataset> test = source.test().map(Supplier::get);
     Dataset train =
@@ -114,7 +153,7 @@ public final class Datasets {
           path + " has samples of a single class; a network needs at least two to learn.");
     }
     if (test.isEmpty()) {
-      return holdOut(path, train);
+      return holdOut(path, train, sites);
     }
     Optional<String> column = TableSamples.of(train).flatMap(TableSamples::label);
     Dataset labelled = test.get().labelledBy(column, train.target());
@@ -124,7 +163,7 @@ public final class Datasets {
     boolean areHidden = names.size() == 1 && labelled.size() > 1 && isForeign;
     return labelled.hasClasses() && !areHidden
         ? new Parts(train, labelled.labelled(), false)
-        : holdOut(path, train.noting(List.of(unlabelled(labelled))));
+        : holdOut(path, train.noting(List.of(unlabelled(labelled))), sites);
   }
 
   /** Readers check their input. This turns every other failure into a sentence. */
@@ -148,22 +187,75 @@ public final class Datasets {
         TableSamples.of(test).map(rows -> rows.table().file().toString()).orElse("The test data"));
   }
 
-  /** Takes groups of each class, because tests need rare classes, too. */
-  private static Parts holdOut(Path path, Dataset all) {
-    BitSet heldOut = new BitSet();
-    List<List<int[]>> classes = Partitioners.byClass(all);
-    for (int c = 0; c < classes.size(); c++) {
-      List<int[]> groups = classes.get(c);
-      int[] order = new SplitMix64(c).permutation(groups.size());
-      int count = Math.max(Math.round((float) order.length / HELD_OUT), order.length > 1 ? 1 : 0);
-      Partitioners.samples(groups, order, 0, count).forEach(heldOut::set);
+  /** The latest samples of each site. If that loses a class on either side, of each class. */
+  private static BitSet latest(Dataset all, Map<String, int[]> sites, Notes notes) {
+    BitSet latest = ofEach(all, sites, site -> HoldOut.latest(site, HELD_OUT).orElseThrow());
+    boolean isFair =
+        all.target().isPresent()
+            || Arrays.stream(all.groupedBy(all::label))
+                .allMatch(
+                    own -> {
+                      long tested = Arrays.stream(own).filter(latest::get).count();
+                      return (tested > 0 || own.length < 1 / HELD_OUT) && 2 * tested <= own.length;
+                    });
+    notes.add(
+        "The latest fifth%s%s is kept for tests, by the column %s.",
+        isFair ? "" : " of each class",
+        sites.isEmpty() ? "" : " at each site",
+        all.grouping().timeline().orElseThrow().column());
+    notes.addIf(
+        !isFair,
+        "The classes come at different times, so a drift can pass for a class. Results may look too good.");
+    return isFair ? latest : ofEach(all, sites, site -> HoldOut.latestOfEachClass(site, HELD_OUT));
+  }
+
+  private static BitSet ofEach(
+      Dataset all, Map<String, int[]> sites, Function<Dataset, BitSet> choice) {
+    if (sites.isEmpty()) {
+      return choice.apply(all);
     }
-    if (heldOut.isEmpty()) {
+    BitSet chosen = new BitSet();
+    sites
+        .values()
+        .forEach(own -> choice.apply(all.subset(own)).stream().forEach(i -> chosen.set(own[i])));
+    for (int[] group : all.groups()) { // a person may be at two sites
+      boolean isLate = Arrays.stream(group).allMatch(chosen::get);
+      Arrays.stream(group).forEach(i -> chosen.set(i, isLate));
+    }
+    return chosen;
+  }
+
+  /**
+   * Holds out a fifth of labelled data, the latest if they have times. With very few groups, the
+   * test part is empty.
+   */
+  public static Parts holdOut(Dataset all) {
+    return holdOut(all, _ -> Map.of());
+  }
+
+  private static Parts holdOut(
+      Path path, Dataset all, Function<Dataset, Map<String, int[]>> sites) {
+    Parts parts = holdOut(all, sites);
+    if (parts.test().size() == 0) {
       throw new DataFormatException(
           "%s has only one sample or group in each class, so none is left for tests; add test data.",
           path);
     }
+    return parts;
+  }
+
+  private static Parts holdOut(Dataset all, Function<Dataset, Map<String, int[]>> sites) {
+    Notes notes = new Notes();
+    boolean hasTimes = all.grouping().timeline().isPresent();
+    BitSet heldOut =
+        hasTimes ? latest(all, sites.apply(all), notes) : HoldOut.random(all, HELD_OUT);
+    notes.addIf(
+        !hasTimes && all.grouping().areNeighboursAlike(),
+        "Neighbouring rows are alike, as in a log, so results on random test rows may look too"
+            + " good. Add a column with times, or separate test data.");
+
     int[] train = IntStream.range(0, all.size()).filter(i -> !heldOut.get(i)).toArray();
-    return new Parts(all.subset(train), all.subset(heldOut.stream().toArray()), true);
+    return new Parts(
+        all.subset(train).noting(notes.list()), all.subset(heldOut.stream().toArray()), true);
   }
 }

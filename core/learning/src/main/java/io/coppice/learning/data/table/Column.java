@@ -36,7 +36,7 @@ final class Column {
   private static final int LEAST_DIFFERENT = 10;
 
   private final String name;
-  private final boolean keepsWords;
+  private boolean keepsWords;
   private float[] numbers = new float[1024];
   private int[] words = new int[1024];
 
@@ -105,6 +105,7 @@ final class Column {
     String word = plain(text, number);
     int id = ids.getOrDefault(word, dictionary.size());
     int most = Float.isNaN(number) ? MOST_WORDS : MOST_NUMBERS;
+    keepsWords = keepsWords || (id >= most && Role.mayTellTime(name, dictionary.get(1)));
     if (id == dictionary.size() && id >= most && !keepsWords) {
       ids = Map.of();
       words = new int[0];

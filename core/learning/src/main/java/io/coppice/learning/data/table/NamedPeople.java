@@ -1,9 +1,13 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.People;
+import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.random.SplitMix64;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -19,6 +23,9 @@ public final class NamedPeople extends People {
   /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
   private static final int BLOCKS = 50;
 
+  /** Correlation of a column with itself, one row later, from which it changes slowly. */
+  private static final double SLOW = 0.8;
+
   private static final Pattern IN_PATH =
       Pattern.compile(
           "(?i)(?<![a-z0-9])(patient|person|subject|sub|user|case|machine|p)[-_ ]?\\d+");
@@ -30,6 +37,9 @@ public final class NamedPeople extends People {
   private final List<Column> names;
 
   private final Optional<Column> person;
+
+  /** Whether names keep most samples together. Known once there are groups. */
+  private boolean areMostlyNamed;
 
   /**
    * @param rows the last row of each sample in its table
@@ -164,6 +174,7 @@ public final class NamedPeople extends People {
         notes.addIf(column.missing() > 0, "%,d rows have no %s.", column.missing(), column.name());
       }
     }
+    areMostlyNamed = 2 * Arrays.stream(groups()).distinct().count() <= rows.length;
     notes.addIf(
         areNamed && table.isPresent(),
         "For another column, write 'together: COLUMN' in data.yaml.");
@@ -186,5 +197,38 @@ public final class NamedPeople extends People {
         .flatMap(own -> own.any(title))
         .or(() -> names.stream().findFirst())
         .map(column -> new Names(column.name(), sample -> name(column, sample)));
+  }
+
+  @Override
+  public Optional<Timeline> timeline() {
+    groups();
+    return table.filter(_ -> !areMostlyNamed).flatMap(Table::time).map(time -> time.of(rows));
+  }
+
+  @Override
+  public boolean areNeighboursAlike() {
+    groups();
+    List<Column> measured =
+        table.stream()
+            .filter(own -> !areMostlyNamed && own.options().window() == 1)
+            .flatMap(own -> own.columns().stream())
+            .filter(
+                column ->
+                    column.role() == Role.VALUES
+                        && column.isNumber()
+                        && column.different() > Anonymity.LEAST_COUNTED)
+            .toList();
+    long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
+    return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
+  }
+
+  /** Von Neumann's ratio of successive differences to the variance. */
+  private static boolean changesSlowly(double[] numbers) {
+    double steps =
+        IntStream.range(1, numbers.length)
+            .mapToDouble(i -> Math.pow(numbers[i] - numbers[i - 1], 2))
+            .average()
+            .orElse(0);
+    return steps < 2 * (1 - SLOW) * Math.pow(Moments.of(numbers).deviation(), 2);
   }
 }

@@ -69,6 +69,19 @@ enum Role {
       "(.* )?(labels?|class(es)?|klasse|code|species|letter|character|cluster|group|topic|fault)"
           + "( (nr|no|number|index|idx))?";
 
+  private static final String TIME =
+      "(t|ts|zeit|(date|unix|elapsed)? ?time( ?(stamp|step))?|step|cycle|frame|seconds)"
+          + "( (in )?([mnu]?s|sec|seconds|min|h|cycles|utc))?";
+  private static final String BIRTH = ".*(birth|born|geb(urt|oren)|naissance|\\bdob\\b).*";
+
+  private static final String SURVIVAL =
+      "(.* )?(surv(ival)?( ?time)?|follow ?up|lenfol|tte|überleben\\S*"
+          + "|(fu|os|[dpre]fs|dss|event) ?(time|days|months|years)"
+          + "|(time|days|months|years) (to|until) (event|death|failure|relapse|recurrence))( .*)?";
+  private static final String DURATION = "((time|duration|days?|weeks?|months|years) ?)+";
+  private static final String EVENT =
+      "(.* )?(event|status|fu?stat|death|dead|died|deceased|cens(or(ed)?)?|relapse|recurrence)( .*)?";
+
   private static final String INDEX = "index|index level \\d+|level 0|unnamed 0.*|row ?(id|names)";
   private static final String SPLIT = "(data )?split|(k|cv)? ?fold|is (train|test|valid)";
   private static final String PART = "(?i)(train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out";
@@ -120,6 +133,47 @@ enum Role {
     return column.role() == THINGS
         && column.different() < MANY
         && title(column.name()).matches(PLACE);
+  }
+
+  /** Whether a column may say when its rows were recorded. */
+  static boolean tellsTime(Column column) {
+    String title = title(column.name());
+    boolean hasDates = column.role() == DATES || (!column.role().isName() && has(column, DATE));
+    return column.hasWords()
+        && !title.matches(BIRTH)
+        && (hasDates || (title.matches(TIME) && column.isNumber()));
+  }
+
+  /** Whether a column of numbers counts from a fixed day. */
+  static boolean isTimestamp(Column column) {
+    return column.range().getMin() >= SECONDS || title(column.name()).matches("time ?stamp.*");
+  }
+
+  /** Whether a column with this title and cell must know all its values, to order the rows. */
+  static boolean mayTellTime(String column, String cell) {
+    return title(column).matches(TIME) || isDate(cell) || cell.matches("1\\d{9}(\\d{3})?");
+  }
+
+  /** Whether a column seems to hold the time until an event, which one of the others may tell. */
+  static boolean isSurvivalTime(Column column, List<Column> others) {
+    String title = title(column.name());
+    boolean fits =
+        title.matches(SURVIVAL)
+            || (title.matches(DURATION) && others.stream().anyMatch(Role::isEvent));
+    return fits
+        && column.role() == VALUES
+        && column.isNumber()
+        && column.different() > FEW
+        && !column.countsRows();
+  }
+
+  /** Whether a column seems to say if an event was seen before the observation ended. */
+  static boolean isEvent(Column column) {
+    return column.different() <= 3 && title(column.name()).matches(EVENT);
+  }
+
+  static boolean isDate(String cell) {
+    return cell.matches(DATE);
   }
 
   /** "PatientID" and "patient_id" both become "patient id". */

@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -73,6 +72,8 @@ public final class Table {
   private final Set<String> marked = new HashSet<>();
 
   private final List<String> classLines = new ArrayList<>();
+  private Optional<TimeColumn> time = Optional.empty();
+  private boolean isReordered;
 
   Table(TableOptions options, boolean mayNameImages) {
     this.mayNameImages = mayNameImages;
@@ -110,6 +111,10 @@ public final class Table {
   /** The first file, for messages. */
   public Path file() {
     return parts.getFirst().file();
+  }
+
+  Path file(int row) {
+    return part(row).file();
   }
 
   /** All columns with a name that the options do not ignore, and that names no images. */
@@ -170,8 +175,47 @@ public final class Table {
 
   /** Where a row comes from, as the start of a message. */
   String place(int row) {
-    Part part = parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
-    return part.place() + lines[row] + ": ";
+    return part(row).place() + lines[row] + ": ";
+  }
+
+  /** The file of a row and its line there, such as {@code a.csv:17}. */
+  String line(int row) {
+    return file(row).getFileName() + ":" + lines[row];
+  }
+
+  private Part part(int row) {
+    return parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
+  }
+
+  /** When each row was recorded, if a column tells it. */
+  Optional<TimeColumn> time() {
+    return time;
+  }
+
+  /** Whether the rows have another order than in the files. */
+  boolean isReordered() {
+    return isReordered;
+  }
+
+  /** Ignored columns count, too: people ignore times because they are no features. */
+  private void findTime() {
+    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    time =
+        TimeColumn.among(
+            all.values().stream()
+                .filter(column -> column.size() == rows && column != label.orElse(null))
+                .filter(column -> !column.isNumber() || !options.keep().contains(column.name()))
+                .filter(column -> options.window() > 1 || !Role.isSurvivalTime(column, columns()))
+                .toList(),
+            notes);
+    time.ifPresent(
+        own ->
+            notes.addIf(
+                own.missing() > 0,
+                "%,d of %,d rows have no readable %s. They get that of the row above.",
+                own.missing(),
+                rows,
+                own.column().name()));
   }
 
   /** The name of a file, once for each of its rows. */
@@ -330,6 +374,7 @@ public final class Table {
     checkNamed("ignore", options.ignore());
     checkNamed("together", options.together().stream().toList());
     checkNamed("keep", options.keep());
+    findTime();
     if (!images.isEmpty()) {
       return ImageTable.read(this);
     }
@@ -358,46 +403,24 @@ public final class Table {
     return TableSamples.of(this, samples);
   }
 
-  /**
-   * The lengths of the time series, in the order of the rows: one for each file and person. It
-   * brings the rows of each person together. Otherwise one person's rows would shift the windows of
-   * all others.
-   */
+  /** Brings the rows of each time series together, and returns their lengths. */
   private List<Integer> series() {
-    List<Integer> files =
-        IntStream.range(0, parts.size()).mapToObj(p -> end(p) - parts.get(p).start()).toList();
-    Optional<Column> person =
-        options.window() == 1 || columns.isEmpty()
-            ? Optional.empty()
-            : NamedPeople.among(names(ClassColumn.of(this, Optional.empty())));
-    if (person.isEmpty()) {
-      return files;
+    IntStream files = IntStream.range(0, parts.size());
+    if (options.window() == 1 || columns.isEmpty()) {
+      return files.mapToObj(p -> end(p) - parts.get(p).start()).toList();
     }
-    List<List<Integer>> series = new ArrayList<>();
-    for (int p = 0; p < parts.size(); p++) {
-      series.addAll(
-          IntStream.range(parts.get(p).start(), end(p))
-              .boxed()
-              .collect(
-                  Collectors.groupingBy(
-                      person.get()::word, LinkedHashMap::new, Collectors.toList()))
-              .values());
-    }
-    long tooShort = series.stream().filter(own -> own.size() < options.window()).count();
-    if (2 * tooShort > series.size()) {
-      return files; // the column names events, not series
-    }
-    notes.addIf(
-        series.size() > parts.size(), "Each window has rows of one %s.", person.get().name());
-    notes.addIf(
-        tooShort > 0,
-        "Left out: %,d of %,d series, because they are shorter than a window.",
-        tooShort,
-        series.size());
+    List<List<Integer>> series =
+        TimeSeries.in(
+            this,
+            files
+                .mapToObj(p -> IntStream.range(parts.get(p).start(), end(p)).boxed().toList())
+                .toList());
     int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
     all.values().stream()
         .filter(column -> column.size() == rows)
         .forEach(column -> column.reorder(order));
+    time = time.map(own -> own.reordered(order));
+    isReordered = !Arrays.equals(order, allRows());
     lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
     return series.stream().map(List::size).toList();
   }

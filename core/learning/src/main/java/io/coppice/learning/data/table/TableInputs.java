@@ -128,6 +128,12 @@ record TableInputs(
     return levels;
   }
 
+  /** After sorting, a position would not tell which rows a prediction is for. */
+  @Override
+  public String name(int sample) {
+    return table.isReordered() ? table.line(starts[sample] + length - 1) : String.valueOf(sample);
+  }
+
   @Override
   public List<BitSet> flags(int[] samples) {
     return table.columns().stream()

@@ -139,12 +139,12 @@ class PartitionersTest {
   void aWindowHasNoTwoValues(@TempDir Path directory) throws IOException {
     Files.writeString(directory.resolve("data.yaml"), "window: 2\n");
     Path file = directory.resolve("a.csv");
-    Files.writeString(file, "site,size,label\na,1,x\na,2,y\na,3,x\nb,4,y\n");
+    Files.writeString(file, "area,size,label\na,1,x\na,2,y\na,3,x\nb,4,y\n");
     Dataset data = Datasets.open(file, Split.TRAIN);
-    assertThatThrownBy(() -> data.cell(1, "site"))
+    assertThatThrownBy(() -> data.cell(1, "area"))
         .hasMessage(
             file
-                + ":4: The next 2 rows are one sample, but differ in site; write a file for each"
+                + ":4: The next 2 rows are one sample, but differ in area; write a file for each"
                 + " value.");
   }
 
