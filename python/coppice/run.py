@@ -15,7 +15,7 @@ MOST_VOID_ROUNDS = 3  # in a row; then a private run opens no more
 KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
     "TrainingRun": "initialPruning shardValues checkpointEvery initialSeed start signatures trustedKeys privacy model"
                    " data algorithm",
-    "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights",
+    "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights weightDecay",
     "Participation": "participants",
     "PruningPolicy": "maxDensity importance targetDensity decisions importanceShare targetCost",
     "Evaluation": "patience",
@@ -26,7 +26,7 @@ KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
     "TensorDefinition": "pruned",
     "DataDefinition": "label shares columns ignored leftOut pictureSize pictureColours pictureFit targetMean"
                       " targetDeviation targetUnit",
-    "DataColumn": "mean deviation fill values",
+    "DataColumn": "mean deviation fill values ramps",
 }.items() for field in fields.split())
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from coppice.model import Snapshot
+from coppice.model import Snapshot, run_tensors
 from coppice.noise import Budget
 from coppice.partner import Partner
 from coppice.privacy import Blinder, sensitivity, unit
@@ -36,6 +36,16 @@ def class_weights(run: Record) -> list[float] | None:
     shares = np.array(run["data"]["shares"])
     weights: list[float] = (shares.sum() / np.sqrt(shares).sum() / np.sqrt(shares)).tolist()
     return weights
+
+
+def decay(run: Record, number: int, parameters: Floats) -> Floats:
+    """What weight decay takes from each parameter in a round. Biases and normalisations do not decay."""
+    training = run["training"]
+    rate = training["learningRate"] * training["learningRateDecay"] ** number
+    share = min(0.1, training.get("weightDecay", 0) * training["localSteps"] * rate)
+    shapes = [tensor["shape"] for tensor in run_tensors(run)]
+    shares = np.array([share * (len(shape) > 1) for shape in shapes], np.float32)
+    return parameters * shares.repeat([int(np.prod(shape)) for shape in shapes])
 
 
 class LocalWork:
@@ -72,8 +82,11 @@ class LocalWork:
             raise Refused(
                 f"Round {number + 1} of run {self.run.id}: the training diverged. Look for gaps in your data. If there"
                 " are none, a lower training.learning-rate may help.", "DATA")
+        delta = trained.delta
+        if training.get("weightDecay") and not self.run.has_noise:
+            delta = delta - decay(self.run.definition, number, asked.start.parameters)
         vectors = {
-            "DELTA": trained.delta[asked.start.mask],
+            "DELTA": delta[asked.start.mask],
             "IMPORTANCE": self._upload(trained.gradients, asked.opened["importance"])}
         statement = {
             "round": number,

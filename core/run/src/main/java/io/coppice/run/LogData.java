@@ -5,9 +5,11 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.ImageFormat;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Target;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.ColumnKind;
+import io.coppice.schemas.ColumnRamps;
 import io.coppice.schemas.DataColumn;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.PictureColours;
@@ -77,7 +79,12 @@ public final class LogData {
               column.getDeviation(),
               column.getFill() == null
                   ? OptionalDouble.empty()
-                  : OptionalDouble.of(column.getFill()));
+                  : OptionalDouble.of(column.getFill()),
+              Optional.ofNullable(column.getRamps())
+                  .map(
+                      r ->
+                          new Ramps(
+                              r.getKnots(), r.getMeans(), r.getDeviation(), r.getMarksMissing())));
       case CATEGORY -> new Feature.Category(column.getName(), column.getValues());
     };
   }
@@ -112,6 +119,14 @@ public final class LogData {
               .setMean(number.mean())
               .setDeviation(number.deviation())
               .setFill(number.fill().isPresent() ? number.filling() : null)
+              .setRamps(
+                  number
+                      .ramps()
+                      .map(
+                          r ->
+                              new ColumnRamps(
+                                  r.knots(), r.means(), r.deviation(), r.marksMissing()))
+                      .orElse(null))
               .build();
       case Feature.Category category ->
           log.setKind(ColumnKind.CATEGORY).setValues(category.values()).build();

@@ -490,6 +490,16 @@ public record RunDefinition(
         * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));
   }
 
+  /**
+   * The share of each weight that decays in a round. It is at most a tenth, so that no definition
+   * can erase the weights of a private run.
+   */
+  public double weightDecay(int round) {
+    double perRate =
+        definition.getTraining().getWeightDecay() * definition.getTraining().getLocalSteps();
+    return Math.min(0.1, perRate * learningRate(round));
+  }
+
   /** Samples that an agent processes per round. */
   public int samplesPerRound() {
     return definition.getTraining().getLocalSteps() * definition.getTraining().getBatchSize();

@@ -165,9 +165,14 @@ final class LocalBaseline {
         LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
       }
       int[] samples = batches.indices(round, steps, batch);
-      double rate = run.learningRate((int) ((long) round * run.lastRound() / rounds));
+      int like = (int) ((long) round * run.lastRound() / rounds);
+      double rate = run.learningRate(like);
       all.scatterAdd(
-          trainer.train(usable, samples, steps, model, all, rate, null).activeDelta(), model);
+          trainer
+              .train(usable, samples, steps, model, all, rate, null)
+              .decayed(model, all, run.weightDecay(like))
+              .activeDelta(),
+          model);
     }
     return score(run, model, all, test);
   }

@@ -2,6 +2,7 @@ package io.coppice.console.join;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.table.Outline;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.LogData;
@@ -248,11 +249,23 @@ record Readings(PartnerHome home) {
               + switch (column) {
                 case Feature.Number number ->
                     numbers(number.mean(), number.deviation())
-                        + (number.fill().isPresent() ? ", gaps as " + number.filling() : "");
+                        + (number.fill().isPresent() ? ", gaps as " + number.filling() : "")
+                        + number.ramps().map(Readings::ramps).orElse("");
                 case Feature.Category category -> words("words", category.values());
               });
     }
     return lines.stream();
+  }
+
+  /** Nobody reads 32 knots. The hash only shows which column has changed. */
+  private static String ramps(Ramps ramps) {
+    return ", as %d ramps from %s to %s%s (%08x)"
+        .formatted(
+            ramps.means().size(),
+            ramps.knots().getFirst(),
+            ramps.knots().getLast(),
+            ramps.marksMissing() ? " and a mark if missing" : "",
+            List.of(ramps.knots(), ramps.means(), ramps.deviation()).hashCode());
   }
 
   private static String word(Enum<?> value) {

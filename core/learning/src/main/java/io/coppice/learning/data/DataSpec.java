@@ -223,6 +223,16 @@ public record DataSpec(
         label, classes, shares, raw, ignored, null, null, leftOut, pictures, target);
   }
 
+  /** The same with one input for each column of numbers. */
+  public DataSpec withoutRamps() {
+    List<Feature> plain =
+        columns.stream()
+            .map(c -> c instanceof Feature.Number number ? number.with(Optional.empty()) : c)
+            .toList();
+    return new DataSpec(
+        label, classes, shares, plain, ignored, means, deviations, leftOut, pictures, target);
+  }
+
   /** The same for images or arrays that are scaled like this. */
   public DataSpec scaledBy(PixelScaling scaling) {
     return new DataSpec(

@@ -8,8 +8,10 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalDouble;
 
 /** A column that a network gets, and how its cells become inputs. The same for all agents. */
@@ -33,12 +35,30 @@ public sealed interface Feature {
   }
 
   /**
-   * A column of numbers: one input, {@code (value - mean) / deviation}.
+   * One input for a number: {@code (clamp(value, low, high) - origin) / divisor - offset}. Agents,
+   * ONNX files and C files all compute this, in float32.
+   *
+   * @param missing the input for a missing value
+   */
+  record Input(float low, float high, float origin, float divisor, float offset, float missing) {
+
+    /** The input for a cell; NaN is a missing value. */
+    public float of(float value) {
+      return Float.isNaN(value)
+          ? missing
+          : (Math.min(Math.max(value, low), high) - origin) / divisor - offset;
+    }
+  }
+
+  /**
+   * A column of numbers. Without ramps it is one input, {@code (value - mean) / deviation}. With
+   * them, mean and deviation only describe it.
    *
    * @param deviation above 0
-   * @param fill what a missing value counts as; empty for the mean
+   * @param fill what a missing value counts as; empty for the mean of each input
    */
-  record Number(String name, double mean, double deviation, OptionalDouble fill)
+  record Number(
+      String name, double mean, double deviation, OptionalDouble fill, Optional<Ramps> ramps)
       implements Feature {
 
     /**
@@ -56,19 +76,31 @@ public sealed interface Feature {
           name);
     }
 
+    /** A column that is one input. */
+    public Number(String name, double mean, double deviation, OptionalDouble fill) {
+      this(name, mean, deviation, fill, Optional.empty());
+    }
+
     /** Without a deviation, numbers are not divided. */
     @JsonCreator
     static Number read(
         @JsonProperty("name") String name,
         @JsonProperty("mean") double mean,
         @JsonProperty("deviation") Double deviation,
-        @JsonProperty("fill") OptionalDouble fill) {
-      return new Number(name, mean, deviation == null ? 1 : deviation, fill);
+        @JsonProperty("fill") OptionalDouble fill,
+        @JsonProperty("ramps") Ramps ramps) {
+      return new Number(
+          name, mean, deviation == null ? 1 : deviation, fill, Optional.ofNullable(ramps));
+    }
+
+    /** The same column with other ramps, or as one input. */
+    public Number with(Optional<Ramps> other) {
+      return new Number(name, mean, deviation, fill, other);
     }
 
     @Override
     public int inputs() {
-      return 1;
+      return encoding().size();
     }
 
     @Override
@@ -87,12 +119,21 @@ public sealed interface Feature {
       return fill.orElse(mean);
     }
 
-    /**
-     * The input for a cell; NaN is a missing value. Like the exported graph, it computes in
-     * float32.
-     */
-    public float input(float value) {
-      return ((Float.isNaN(value) ? (float) filling() : value) - (float) mean) / (float) deviation;
+    /** How a cell becomes each of the inputs. */
+    public List<Input> encoding() {
+      float most = Float.MAX_VALUE;
+      List<Input> inputs =
+          new ArrayList<>(
+              ramps
+                  .map(Ramps::encoding)
+                  .orElse(List.of(new Input(-most, most, (float) mean, (float) deviation, 0, 0))));
+      int filled = fill.isEmpty() ? 0 : ramps.map(own -> own.means().size()).orElse(1);
+      inputs
+          .subList(0, filled)
+          .replaceAll(
+              i ->
+                  new Input(i.low, i.high, i.origin, i.divisor, i.offset, i.of((float) filling())));
+      return inputs;
     }
   }
 

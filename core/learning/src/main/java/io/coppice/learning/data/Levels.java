@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
@@ -24,9 +25,10 @@ public final class Levels {
    * @param persons of each value
    */
   public Levels(float[] values, long[] persons) {
-    Bounds.Finder finder = new Bounds.Finder();
-    IntStream.range(0, values.length).forEach(i -> finder.add(persons[i], values[i]));
-    Bounds bounds = finder.find().orElse(Bounds.NONE);
+    this(values, persons, bounds(values, persons));
+  }
+
+  private Levels(float[] values, long[] persons, Bounds bounds) {
     TreeMap<Float, Set<Long>> people = new TreeMap<>();
     for (int i = 0; i < values.length; i++) {
       Set<Long> found = people.computeIfAbsent(bounds.clamp(values[i]) + 0f, _ -> new HashSet<>());
@@ -39,7 +41,7 @@ public final class Levels {
     int groups = 0;
     Set<Long> group = new HashSet<>();
     DoubleSummaryStatistics own = new DoubleSummaryStatistics();
-    // Five people share the upper bound, so the last group is complete.
+    // The few above the last complete group join it, but do not move it.
     for (Map.Entry<Float, Set<Long>> value : people.entrySet()) {
       group.addAll(value.getValue());
       own.accept(value.getKey());
@@ -54,6 +56,64 @@ public final class Levels {
     }
     this.ends = Arrays.copyOf(highest, groups);
     this.levels = Arrays.copyOf(shared, groups);
+  }
+
+  private static Bounds bounds(float[] values, long[] persons) {
+    Bounds.Finder finder = new Bounds.Finder();
+    IntStream.range(0, values.length).forEach(i -> finder.add(persons[i], values[i]));
+    return finder.find().orElse(Bounds.NONE);
+  }
+
+  /**
+   * Rounds values for public figures. The outer levels are means, too, instead of the values of the
+   * fifth person. Wild values move no level.
+   *
+   * @param values without NaN
+   * @param persons of each value
+   */
+  public static float[] published(float[] values, long[] persons) {
+    Levels levels = ofUsual(values, persons);
+    float[] rounded = new float[values.length];
+    IntStream.range(0, values.length).forEach(i -> rounded[i] = levels.round(values[i]));
+    return rounded;
+  }
+
+  /**
+   * Rounds the cells of a column so that five people share each result, also NaN for a missing
+   * value. If fewer lack a value, they get the middle level. If fewer have one, all are missing.
+   *
+   * @param persons of each value
+   */
+  public static DoubleUnaryOperator ofCells(float[] values, long[] persons) {
+    Levels known = ofUsual(values, persons);
+    if (known.levels.length == 0) {
+      return _ -> Double.NaN;
+    }
+    long lacking =
+        IntStream.range(0, values.length)
+            .filter(i -> Float.isNaN(values[i]))
+            .mapToLong(i -> persons[i])
+            .distinct()
+            .count();
+    float missing =
+        lacking < Anonymity.LEAST_PEOPLE ? known.levels[known.levels.length / 2] : Float.NaN;
+    return value -> Double.isNaN(value) ? missing : known.round((float) value);
+  }
+
+  /** The levels of all values but missing and wild ones. */
+  private static Levels ofUsual(float[] values, long[] persons) {
+    Bounds.Finder finder = new Bounds.Finder();
+    IntStream.range(0, values.length)
+        .filter(i -> !Float.isNaN(values[i]))
+        .forEach(i -> finder.add(persons[i], values[i]));
+    Bounds usual = finder.find().orElse(Bounds.NONE).widened();
+    int[] kept =
+        IntStream.range(0, values.length)
+            .filter(i -> usual.clamp(values[i]) == values[i])
+            .toArray();
+    float[] own = new float[kept.length];
+    IntStream.range(0, kept.length).forEach(i -> own[i] = values[kept[i]]);
+    return new Levels(own, Arrays.stream(kept).mapToLong(i -> persons[i]).toArray(), Bounds.NONE);
   }
 
   /** 0 if there are fewer than five people. */

@@ -153,25 +153,39 @@ public final class CFile {
     for (Feature feature : data.columns()) {
       switch (feature) {
         case Feature.Number n -> {
+          n.encoding().forEach(input -> columns.add(entry(input)));
           inputs.add(quoted(n.name()) + ": a number; NaN if it is missing");
-          columns.add(group(real(n.mean()), real(n.deviation()), real(n.filling()), 0));
         }
         case Feature.Category(String name, List<String> words) -> {
           String list = words.stream().map(CFile::quoted).collect(joining(", "));
+          columns.add(group(inputs.size(), words.size(), 0, 0, 0, 1, 0, 0));
           inputs.add(quoted(name) + ": an index into " + group(list) + "; -1 for anything else");
-          columns.add(group(0, 1, 0, words.size()));
         }
       }
     }
     for (int c = 0; data.columns().isEmpty() && c < in.channels(); c++) {
-      inputs.add("channel " + c + ", not scaled; pixels are from 0 to 1");
-      String mean = real(data.means().isEmpty() ? 0 : data.means().get(c));
+      float mean = data.means().isEmpty() ? 0 : data.means().get(c).floatValue();
+      float deviation = data.means().isEmpty() ? 1 : data.deviations().get(c).floatValue();
       columns.add(
-          group(mean, real(data.means().isEmpty() ? 1 : data.deviations().get(c)), mean, 0));
+          entry(new Feature.Input(-Float.MAX_VALUE, Float.MAX_VALUE, mean, deviation, 0, 0)));
+      inputs.add("channel " + c + ", not scaled; pixels are from 0 to 1");
     }
     floats = in.size();
-    String table = array("cp_column", 16, columns.size(), columns::get);
+    String table = array("cp_column", 32, columns.size(), columns::get);
     call("cp_prepare", "input", values, columns.size(), in.positions(), table);
+  }
+
+  /** A {@code cp_column} that reads the next part of the caller's input. */
+  private String entry(Feature.Input i) {
+    return group(
+        inputs.size(),
+        0,
+        real(i.low()),
+        real(i.high()),
+        real(i.origin()),
+        real(i.divisor()),
+        real(i.offset()),
+        real(i.missing()));
   }
 
   private void add(LayerSpec layer, Shape in, Shape out) {

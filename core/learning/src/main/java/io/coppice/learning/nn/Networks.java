@@ -23,14 +23,24 @@ final class Networks {
   static final Map<String, BiFunction<Shape, Integer, List<LayerSpec>>> BY_NAME =
       new TreeMap<>(
           Map.of(
-              "conv2", Networks::conv2,
-              "conv4", Networks::conv4,
-              "dscnn", Networks::dscnn,
-              "lenet5", Networks::lenet5,
-              "logistic", Networks::logistic,
-              "mlp", Networks::mlp,
-              "resnet18", Networks::resnet18,
-              "vgg11", Networks::vgg11));
+              "conv2",
+              Networks::conv2,
+              "conv4",
+              Networks::conv4,
+              "dscnn",
+              Networks::dscnn,
+              "lenet5",
+              Networks::lenet5,
+              "logistic",
+              Networks::logistic,
+              "mlp",
+              Networks::mlp,
+              "resnet18",
+              Networks::resnet18,
+              "tabular",
+              Networks::tabular,
+              "vgg11",
+              Networks::vgg11));
 
   private static final KaimingNormal RESNET = new KaimingNormal(Fan.OUT);
 
@@ -191,13 +201,22 @@ final class Networks {
         new Linear("fc3", classes, KaimingUniform.DEFAULT));
   }
 
+  /** For tables with ramps. These already bend each column, so small layers are enough. */
+  private static List<LayerSpec> tabular(Shape input, int classes) {
+    return perceptron(64, 32, classes);
+  }
+
   /** LeNet-300-100 (LeCun et al., 1998) with ReLU. */
   private static List<LayerSpec> mlp(Shape input, int classes) {
+    return perceptron(300, 100, classes);
+  }
+
+  private static List<LayerSpec> perceptron(int first, int second, int classes) {
     return List.of(
         new Flatten(),
-        new Linear("fc1", 300, KaimingUniform.DEFAULT),
+        new Linear("fc1", first, KaimingUniform.DEFAULT),
         new Relu(),
-        new Linear("fc2", 100, KaimingUniform.DEFAULT),
+        new Linear("fc2", second, KaimingUniform.DEFAULT),
         new Relu(),
         new Linear("fc3", classes, KaimingUniform.DEFAULT));
   }

@@ -19,10 +19,12 @@ import io.coppice.learning.onnx.proto.TensorShapeProto.Dimension;
 import io.coppice.learning.onnx.proto.ValueInfoProto;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.LongStream;
 
 /**
@@ -122,14 +124,27 @@ public final class PreparationGraph {
   /** Fills gaps and scales as {@link Feature.Number} does. */
   private String scaled(String name, List<Feature.Number> columns) {
     String own = PREFIX + name;
-    String fills = values(name + "/fill", columns.stream().map(Feature.Number::filling).toList());
-    String means = values(name + "/mean", columns.stream().map(Feature.Number::mean).toList());
-    String deviations =
-        values(name + "/deviation", columns.stream().map(Feature.Number::deviation).toList());
-    node("IsNaN", own + "/gaps", name);
-    node("Where", own + "/filled", own + "/gaps", fills, name);
-    node("Sub", own + "/centred", own + "/filled", means);
-    return node("Div", own + "/scaled", own + "/centred", deviations);
+    List<Feature.Input> inputs = new ArrayList<>();
+    List<Long> sources = new ArrayList<>();
+    for (int c = 0; c < columns.size(); c++) {
+      inputs.addAll(columns.get(c).encoding());
+      sources.addAll(Collections.nCopies(columns.get(c).inputs(), (long) c));
+    }
+    String cells = own + "/cells";
+    nodes.add(
+        nodeOf("Gather", cells)
+            .addInput(name)
+            .addInput(constant(name + "/sources", sources))
+            .addAttribute(Protos.integer("axis", 1))
+            .build());
+    String x =
+        node("Max", own + "/raised", cells, values(name + "/low", inputs, Feature.Input::low));
+    x = node("Min", own + "/clamped", x, values(name + "/high", inputs, Feature.Input::high));
+    x = node("Sub", own + "/moved", x, values(name + "/origin", inputs, Feature.Input::origin));
+    x = node("Div", own + "/scaled", x, values(name + "/divisor", inputs, Feature.Input::divisor));
+    x = node("Sub", own + "/centred", x, values(name + "/offset", inputs, Feature.Input::offset));
+    String fills = values(name + "/fill", inputs, Feature.Input::missing);
+    return node("Where", own + "/filled", node("IsNaN", own + "/missing", cells), fills, x);
   }
 
   private String oneHot(String name, List<String> words) {
@@ -182,11 +197,12 @@ public final class PreparationGraph {
     return output;
   }
 
-  /** One value per column, for each row of a sample. */
-  private String values(String name, List<Double> numbers) {
-    float[] values = new float[numbers.size()];
+  /** One value per input, for each row of a sample. */
+  private String values(
+      String name, List<Feature.Input> inputs, Function<Feature.Input, Float> part) {
+    float[] values = new float[inputs.size()];
     for (int i = 0; i < values.length; i++) {
-      values[i] = numbers.get(i).floatValue();
+      values[i] = part.apply(inputs.get(i));
     }
     return constant(name, values, length == 1 ? List.of(values.length) : List.of(values.length, 1));
   }

@@ -1,11 +1,12 @@
 typedef struct { int channels, rows, columns; } cp_shape;
 typedef struct { int size, stride, padding, dilation; } cp_axis;
 typedef struct { cp_shape in, out; cp_axis rows, columns; } cp_window;
-typedef struct { float mean, deviation, fill; int words; } cp_column;
+typedef struct { int source, words; float low, high, origin, divisor, offset, missing; } cp_column;
 
 /* Scales numbers and fills their gaps. The number of a word becomes one input per word. */
-static void cp_prepare(const float *x, float *y, int count, int plane, const cp_column *column) {
-  for (; count--; column++, x += plane) {
+static void cp_prepare(const float *in, float *y, int count, int plane, const cp_column *column) {
+  for (; count--; column++) {
+    const float *x = in + column->source * plane;
     for (int i = 0; i < plane; i++) {
       union { float value; unsigned bits; } cell = {x[i]};
       int gap = (cell.bits & 0x7fffffffu) > 0x7f800000u; /* -ffast-math would drop x != x */
@@ -14,7 +15,8 @@ static void cp_prepare(const float *x, float *y, int count, int plane, const cp_
         for (int word = 0; word <= column->words; word++)
           y[word * plane + i] = (float) (word == (known ? (int) x[i] : column->words));
       } else {
-        y[i] = ((gap ? column->fill : x[i]) - column->mean) / column->deviation;
+        float value = x[i] < column->low ? column->low : x[i] > column->high ? column->high : x[i];
+        y[i] = gap ? column->missing : (value - column->origin) / column->divisor - column->offset;
       }
     }
     y += (column->words + 1) * plane;

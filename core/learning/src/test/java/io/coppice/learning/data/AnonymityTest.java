@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -123,6 +124,42 @@ class AnonymityTest {
         .containsOnly(0f, 1f);
   }
 
+  private static Feature ramps(Double... knots) {
+    Ramps ramps = new Ramps(List.of(knots), Collections.nCopies(knots.length - 1, 0.5), 1, true);
+    return new Feature.Number("x", 0, 1, OptionalDouble.empty(), Optional.of(ramps));
+  }
+
+  /** The ramp just below a value, minus the one just above it, is 1 for this value alone. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 4, 47, 49, 99})
+  void noKnotsSingleOutAValue(int age) throws IOException {
+    DataSpec narrow = spec(ramps(age - 0.2, age - 0.1, age + 0.1, age + 0.2));
+    Dataset ages = patients(p -> "" + p);
+
+    assertThat(alike(ages.fit(narrow))).as("in an open run").contains(6L);
+    assertThat(alike(protect(ages, narrow))).allMatch(samples -> samples >= 6 * 5);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', 1.5", "1.5, ''", "85, 0", "-85, 0"})
+  void neitherOuterRampsNorTheMissingMarkBelongToFew(String own, String others) throws IOException {
+    DataSpec spec = spec(ramps(-80.0, -1.0, 1.0, 80.0));
+
+    assertThat(alike(protect(patients(p -> p < 4 ? own : others), spec))).containsExactly(600L);
+    assertThat(alike(protect(patients(p -> p < 5 ? own : others), spec))).hasSize(2);
+  }
+
+  @Test
+  void proposedKnotsAreMeansOfFivePeople() throws IOException {
+    // Nobody has the mean of a group: 4, 24, 44 and so on.
+    Dataset data =
+        patients(p -> p == 99 ? "" : "" + (p / 5 * 20 + List.of(0, 1, 2, 7, 10).get(p % 5)));
+    Ramps ramps = ((Feature.Number) data.spec().columns().getFirst()).ramps().orElseThrow();
+
+    assertThat(ramps.knots()).hasSizeGreaterThan(10).allMatch(knot -> knot % 20 == 4);
+    assertThat(ramps.marksMissing()).isFalse();
+  }
+
   @Test
   void theBiasDoesNotKeepWhatOneHotColumnsLose() throws IOException {
     Dataset data =
@@ -216,7 +253,7 @@ class AnonymityTest {
   void aWildValueSetsNoScaleAndDoesNotRuinAnOpenRun() throws IOException {
     Dataset data = table("x,label", 200, i -> i == 7 ? "1e9,1e9" : i + ".5," + i + ".5");
     assertThat(data.spec().target().orElseThrow().deviation()).isBetween(50.0, 60.0);
-    Dataset fitted = data.fit(data.spec());
+    Dataset fitted = data.fit(data.spec().withoutRamps());
     Dataset used = Anonymity.withoutWildValues(fitted);
     assertThat(inputs(used, 7)).containsExactly(10f);
     assertThat(used.wanted(7)).isEqualTo(10f);

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.nn.Architecture;
@@ -141,6 +142,23 @@ class CFileTest {
         false,
         new float[] {1, 0, -1, Float.NaN, 40, Float.NaN, 50, 55},
         new float[] {0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1, 1, -1, 2, 0, 0.5f});
+  }
+
+  @Test
+  void computesRamps() throws Exception {
+    Ramps ramps = new Ramps(List.of(20.0, 40.0, 80.0), List.of(0.75, 0.25), 0.5, true);
+    List<Feature> columns =
+        List.of(
+            new Feature.Number("age", 50, 10, OptionalDouble.empty(), Optional.of(ramps)),
+            new Feature.Category("ward", List.of("north")));
+    TrainedModel model =
+        with(
+            DataSpec.ofTable(Optional.empty(), List.of("a", "b"), columns),
+            new Architecture("tabular", 5, 1, 1, 2));
+
+    compare(model, false, new float[] {25, 0}, new float[] {-1, -0.5f, 0, 1, 0});
+    compare(model, false, new float[] {1e30f, -1}, new float[] {0.5f, 1.5f, 0, 0, 1});
+    compare(model, false, new float[] {Float.NaN, 0}, new float[] {0, 0, 1, 1, 0});
   }
 
   @Test

@@ -14,6 +14,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -273,14 +274,27 @@ class OnnxFileTest {
 
   /** The same cells give the same class here, in ONNX Runtime, and after another import. */
   @ParameterizedTest
-  @CsvSource({"false, 1", "true, 1", "false, 3", "true, 3"})
-  void modelsOfTablesTakeCells(boolean hasWords, int window) throws Exception {
+  @CsvSource({
+    "false, 1, false",
+    "true, 1, false",
+    "false, 3, false",
+    "true, 3, false",
+    "false, 1, true",
+    "true, 1, true",
+    "false, 3, true",
+    "true, 3, true"
+  })
+  void modelsOfTablesTakeCells(boolean hasWords, int window, boolean hasRamps) throws Exception {
     Path table = temporary.resolve("patients.csv");
     Files.writeString(table, "age,work,size,label\n41,home,1.5,no\n?,field,,yes\n60,sea,0,no\n");
     Files.writeString(temporary.resolve("data.yaml"), "window: " + window + "\n");
     List<Feature> columns = new ArrayList<>();
     columns.add(new Feature.Number("size", 1.3, 0.7, OptionalDouble.of(1)));
     columns.add(new Feature.Number("age", 50.1, 9.9, OptionalDouble.empty()));
+    if (hasRamps) {
+      Ramps ramps = new Ramps(List.of(0.5, 2.0, 45.0, 55.0), List.of(0.8, 0.5, 0.1), 0.7, true);
+      columns.replaceAll(column -> ((Feature.Number) column).with(Optional.of(ramps)));
+    }
     if (hasWords) {
       columns.add(1, new Feature.Category("work", List.of("home", "field")));
     }

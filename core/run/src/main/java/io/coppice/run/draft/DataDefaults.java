@@ -3,6 +3,8 @@ package io.coppice.run.draft;
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
@@ -14,6 +16,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Derives settings from data: how agents prepare it, the network's input, and for people's own
@@ -25,6 +28,7 @@ public final class DataDefaults {
   private static final int SMALL = 1000;
 
   private static final int LEAST_PUBLISHED = 20;
+  private static final String DECAY = "training.weight-decay";
   private static final String FILE = "model.file";
 
   private DataDefaults() {}
@@ -37,8 +41,7 @@ public final class DataDefaults {
    * @throws UserError if the data does not fit the draft's model
    */
   public static RunDraft of(RunDraft draft, Dataset data, DataSpec proposed) {
-    DataSpec spec =
-        preparation(draft).orElseGet(() -> scalesInput(draft) ? proposed.unscaled() : proposed);
+    DataSpec spec = preparation(draft).orElseGet(() -> inputs(proposed, data, draft));
     DataSpec described = described(spec, data, draft);
     int classes = described.outputs() == 0 ? spec.outputs() : described.outputs();
     int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
@@ -57,6 +60,14 @@ public final class DataDefaults {
     return described.outputs() == 0
         ? suited.orElse("model.classes", String.valueOf(classes))
         : suited;
+  }
+
+  /** A user's network expects one input for each number, and windows would multiply ramps. */
+  private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
+    if (scalesInput(draft)) {
+      return proposed.unscaled();
+    }
+    return draft.text(FILE).isPresent() || data.width() > 1 ? proposed.withoutRamps() : proposed;
   }
 
   /** Adds how frequent the classes are, in the order that the draft gives, if it does. */
@@ -205,12 +216,27 @@ public final class DataDefaults {
             : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
     int steps = Math.clamp(ofAgent / batch, 20, 50);
     String size = String.format("%,d samples per agent", ofAgent);
-    return List.of(
-        network(data),
-        new Choice("training.batch", String.valueOf(batch), size),
-        new Choice("training.local-steps", String.valueOf(steps), size),
-        rounds(data, rows),
-        new Choice("pruning.initial", "false", "the network is small"));
+    List<Choice> choices =
+        List.of(
+            network(data),
+            new Choice("training.batch", String.valueOf(batch), size),
+            new Choice("training.local-steps", String.valueOf(steps), size),
+            rounds(data, rows),
+            new Choice("pruning.initial", "false", "the network is small"));
+    return areRows(data)
+        ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows))).toList()
+        : choices;
+  }
+
+  /** Whether each sample is one row of a table. */
+  private static boolean areRows(Dataset data) {
+    return !data.features().isEmpty() && data.width() == 1;
+  }
+
+  /** A Gaussian prior on the weights counts less with each row. */
+  private static Choice weightDecay(int rows) {
+    double decay = Moments.rounded(Math.min(0.05, 15.0 / rows), 2);
+    return new Choice(DECAY, Notation.plain(decay), String.format("%,d rows in all", rows));
   }
 
   private static Choice rounds(Dataset data, int rows) {
@@ -222,7 +248,7 @@ public final class DataDefaults {
 
   private static Choice network(Dataset data) {
     if (data.height() == 1) {
-      return new Choice("model.network", "mlp", "it is a table");
+      return new Choice("model.network", areRows(data) ? "tabular" : "mlp", "it is a table");
     }
     return fitsLenet(data)
         ? new Choice("model.network", "lenet5", "these are images")
@@ -241,7 +267,9 @@ public final class DataDefaults {
 
   /** Whether a choice counts, because nobody has made another one. */
   public static boolean isOpen(Choice choice, RunDraft draft) {
-    boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
+    boolean isInFile =
+        (choice.key().startsWith("model.") || choice.key().equals(DECAY))
+            && draft.text(FILE).isPresent();
     boolean isFixed = choice.key().startsWith("training.") && draft.hasDifferentialPrivacy();
     return !isInFile && !isFixed && draft.text(choice.key()).isEmpty();
   }
@@ -260,7 +288,7 @@ public final class DataDefaults {
     if (!choices.isEmpty()) {
       out.printf("%n%s:%n", title);
       choices.forEach(
-          c -> out.printf("  %-" + width + "s %-6s %s%n", c.key(), c.value(), c.reason()));
+          c -> out.printf("  %-" + width + "s %-7s %s%n", c.key(), c.value(), c.reason()));
       out.println();
       out.flush();
     }

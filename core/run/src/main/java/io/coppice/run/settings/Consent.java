@@ -4,13 +4,16 @@ import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.run.Algorithm;
+import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -139,8 +142,14 @@ public record Consent(Optional<String> definition, int samples) {
     int[] scaled = IntStream.range(0, sample.length).filter(i -> isScaled[i]).toArray();
     double common = Arrays.stream(scaled).mapToDouble(i -> means[i] * means[i]).sum();
     double all = Arrays.stream(scaled).mapToDouble(i -> squares[i]).sum();
+    // All ramps of a column count as one input. Otherwise they would hide a huge one.
+    List<Feature> columns = LogData.read(run).columns();
+    int numbers =
+        columns.isEmpty()
+            ? scaled.length
+            : Math.min(scaled.length, columns.size() * fitted.width());
     boolean areApart =
-        common <= MOST_COMMON * all && all <= scaled.length * LARGEST_VALUE * LARGEST_VALUE;
+        common <= MOST_COMMON * all && all <= numbers * LARGEST_VALUE * LARGEST_VALUE;
     return farInput(means, fitted.channels())
         .or(
             () ->

@@ -137,6 +137,11 @@ final class DataSettings {
     return data(run).getTargetMean() != null;
   }
 
+  /** Whether numbers become ramps. These are bounded, so training can take larger steps. */
+  static boolean haveRamps(TrainingRun run) {
+    return data(run).getColumns().stream().anyMatch(column -> column.getRamps() != null);
+  }
+
   /** Whether a class is so much rarer than another that plain training neglects it. */
   static boolean areUneven(TrainingRun run) {
     List<Double> shares = data(run).getShares();

@@ -95,17 +95,14 @@ public final class Settings {
           Setting.of(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; mlp for tables",
+                  "lenet5; tabular for tables with ramps, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
               .otherwise(
                   run ->
                       ModelFile.network(run)
-                          .orElse(
-                              run.getModel() != null
-                                  ? "custom"
-                                  : DataSettings.rows(run).isPresent() ? "mlp" : "lenet5")),
+                          .orElse(run.getModel() != null ? "custom" : usualNetwork(run))),
           Setting.of(
                   "model.input",
                   ModelFile.asInFile(
@@ -224,15 +221,25 @@ public final class Settings {
                   "training.learning-rate",
                   ABOVE_ZERO,
                   "0.1",
-                  "Step size in round 0; by default 0.01 with data.target, 0.02 for fine-tuning")
-              .otherwise(run -> DataSettings.hasTarget(run) ? "0.01" : "0.1"),
+                  "Step size in round 0; by default 0.01 with data.target (0.05 with ramps), 0.02 for fine-tuning")
+              .otherwise(
+                  run ->
+                      !DataSettings.hasTarget(run)
+                          ? "0.1"
+                          : DataSettings.haveRamps(run) ? "0.05" : "0.01"),
           Setting.of(
                   "training.learning-rate-decay",
                   FRACTION,
                   "0.980227",
                   "Factor on the step size from one round to the next; by default steps shrink to 0.005,"
-                      + " or stay as they are if the first layer is linear or unknown")
+                      + " or stay as they are if the first layer is linear or unknown, and there are no ramps")
               .otherwise(Settings::learningRateDecay),
+          Setting.of(
+              "training.weight-decay",
+              number("a number from 0 to 1", x -> x >= 0 && x <= 1),
+              "0",
+              "Weights shrink by this times the step size per step, at most by a tenth per round;"
+                  + " --data chooses it for tables"),
           Setting.of(
                   "training.class-weights",
                   choice(Map.of("true", true, "false", false)),
@@ -266,12 +273,9 @@ public final class Settings {
                   "training.server-learning-rate",
                   ABOVE_ZERO,
                   "0.03",
-                  "Step size of the server; by default 1 without adam, 0.01 for fine-tuning")
-              .otherwise(
-                  run ->
-                      run.getTraining().getServerOptimiser() == ServerOptimiser.ADAM
-                          ? "0.03"
-                          : "1"),
+                  "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.01"
+                      + " for fine-tuning, 0.007 with privacy.epsilon (tabular: 0.02)")
+              .otherwise(Settings::serverLearningRate),
           Setting.of(
               "evaluation.every",
               atLeast(1),
@@ -448,10 +452,32 @@ public final class Settings {
 
   private Settings() {}
 
+  private static String usualNetwork(TrainingRun run) {
+    return DataSettings.haveRamps(run)
+        ? "tabular"
+        : DataSettings.rows(run).isPresent() ? "mlp" : "lenet5";
+  }
+
+  private static String serverLearningRate(TrainingRun run) {
+    if (RunDefinition.hasDifferentialPrivacy(run)) {
+      // Small steps suit noise, and the more so the wider the layers are.
+      return run.getArchitecture().getNetwork().equals("tabular") ? "0.02" : "0.007";
+    }
+    // At 2, the model would swing forever around an optimum that agents reach within a round.
+    return switch (run.getTraining().getServerOptimiser()) {
+      case ADAM -> "0.03";
+      case MOMENTUM -> "1";
+      case PLAIN -> DataSettings.haveRamps(run) ? "1.5" : "1";
+    };
+  }
+
   /** The last steps are small, so that agents with different data agree. */
   private static String learningRateDecay(TrainingRun run) {
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
-    double decay = beginsWithConvolution(run) ? Math.pow(share, 1.0 / run.getRounds()) : 1;
+    double decay =
+        beginsWithConvolution(run) || DataSettings.haveRamps(run)
+            ? Math.pow(share, 1.0 / run.getRounds())
+            : 1;
     return String.valueOf(Math.round(decay * 1e6) / 1e6);
   }
 

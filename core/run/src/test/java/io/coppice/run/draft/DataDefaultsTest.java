@@ -34,20 +34,20 @@ class DataDefaultsTest {
 
   @ParameterizedTest
   @CsvSource({
-    // rows, of an agent, agents, batch, local steps, rounds
-    "   120,     32,  3,  10, 20, 30",
-    "   900,    240,  3,  20, 20, 30",
-    "  1797,    143, 10,  20, 20, 50",
-    " 48000,   3840, 10,  50, 50, 50",
-    "900000,  72000, 10, 100, 50, 50",
+    // rows, of an agent, agents, batch, local steps, rounds, weight decay
+    "   120,     32,  3,  10, 20, 30, 0.05",
+    "   900,    240,  3,  20, 20, 30, 0.017",
+    "  1797,    143, 10,  20, 20, 50, 0.0083",
+    " 48000,   3840, 10,  50, 50, 50, 0.00031",
+    "900000,  72000, 10, 100, 50, 50, 0.000017",
   })
   void trainingFollowsFromTheSizeOfATable(
-      int rows, int ofAgent, String agents, String batch, String steps, String rounds)
+      int rows, int ofAgent, String agents, String batch, String steps, String rounds, String decay)
       throws IOException {
     assertThat(DataDefaults.agents(rows, rows).value()).isEqualTo(agents);
     assertThat(DataDefaults.training(table(10), rows, ofAgent))
         .extracting(Choice::value)
-        .containsExactly("mlp", batch, steps, rounds, "false");
+        .containsExactly("tabular", batch, steps, rounds, "false", decay);
   }
 
   private static RunDefinition definition(RunDraft draft, Dataset data) {

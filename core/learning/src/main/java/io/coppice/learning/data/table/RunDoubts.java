@@ -21,6 +21,9 @@ final class RunDoubts {
 
   private static final double MANY_UNKNOWN = 0.05;
 
+  /** Data have left the knots if this share of them is outside by this share of the range. */
+  private static final double BEYOND = 0.1;
+
   private RunDoubts() {}
 
   static List<String> of(Table table, List<Feature> columns) {
@@ -53,7 +56,27 @@ final class RunDoubts {
           "%s: the mean is %s here, and %s in the run. Is that another unit, or another decimal"
               + " mark?",
           run.name(), rounded(mean), rounded(run.mean()));
+    } else {
+      run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, doubts));
     }
+  }
+
+  /** Ramps do not extrapolate, and a series keeps its knots. */
+  private static void compare(String name, List<Double> knots, double[] numbers, Notes doubts) {
+    double margin = BEYOND * (knots.getLast() - knots.getFirst());
+    long beyond =
+        Arrays.stream(numbers)
+            .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
+            .count();
+    doubts.addIf(
+        beyond > BEYOND * numbers.length,
+        "%s: %,d of %,d values are well outside the model's range, %s to %s, and count as its ends."
+            + " Only a new model, without --from, gets a new range.",
+        name,
+        beyond,
+        numbers.length,
+        Notation.plain(knots.getFirst()),
+        Notation.plain(knots.getLast()));
   }
 
   /** Others may read an agent's log, so this shows none of its words. */

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
@@ -23,6 +24,8 @@ import java.util.stream.IntStream;
  * @param columns of this table, in the order of {@code wanted}
  * @param inputs for each category and each row of a window, the input of each word of its column;
  *     null for numbers
+ * @param encodings for each column of numbers, its inputs; null for categories
+ * @param rounding of cells before they become ramps, by the position of their first input
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record TableInputs(
@@ -30,6 +33,8 @@ record TableInputs(
     List<Feature> wanted,
     List<Column> columns,
     List<List<int[]>> inputs,
+    List<List<Feature.Input>> encodings,
+    Map<Integer, DoubleUnaryOperator> rounding,
     int[] starts,
     int length)
     implements Samples {
@@ -60,7 +65,12 @@ record TableInputs(
               ? Collections.nCopies(samples.length(), inputs(words, column, table))
               : null);
     }
-    return new TableInputs(table, features, columns, inputs, samples.starts(), samples.length());
+    List<List<Feature.Input>> encodings =
+        features.stream()
+            .map(f -> f instanceof Feature.Number number ? number.encoding() : null)
+            .toList();
+    return new TableInputs(
+        table, features, columns, inputs, encodings, Map.of(), samples.starts(), samples.length());
   }
 
   private static int[] inputs(Feature.Category category, Column column, Table table) {
@@ -103,29 +113,37 @@ record TableInputs(
             changed);
       }
     }
-    Map<Integer, Levels> levels = levels(samples, persons);
     notes.addIf(
-        !levels.isEmpty(), "Numbers are rounded to values that at least five people share.");
-    return new Rounded(new TableInputs(table, wanted, columns, merged, starts, length), levels);
+        wanted.stream().anyMatch(Feature.Number.class::isInstance),
+        "Numbers are rounded to values that at least five people share.");
+    return rounded(merged, samples, persons);
   }
 
-  /** By position in a sample. */
-  private Map<Integer, Levels> levels(int[] samples, long[] persons) {
+  /**
+   * For ramps it rounds the cells, so no knot can split a group of five. Rounding each ramp would
+   * not do: two neighbouring ones could differ in one person.
+   */
+  private Samples rounded(List<List<int[]>> words, int[] samples, long[] persons) {
     Map<Integer, Levels> levels = new HashMap<>();
+    Map<Integer, DoubleUnaryOperator> cells = new HashMap<>();
     float[] values = new float[samples.length];
     int position = 0;
     for (int f = 0; f < wanted.size(); f++) {
-      if (wanted.get(f) instanceof Feature.Number number) {
-        for (int i = 0; i < length; i++) {
-          for (int s = 0; s < samples.length; s++) {
-            values[s] = number.input(columns.get(f).number(starts[samples[s]] + i));
-          }
+      for (int i = 0; i < length && wanted.get(f) instanceof Feature.Number number; i++) {
+        for (int s = 0; s < samples.length; s++) {
+          float cell = columns.get(f).number(starts[samples[s]] + i);
+          values[s] = number.ramps().isPresent() ? cell : encodings.get(f).getFirst().of(cell);
+        }
+        if (number.ramps().isPresent()) {
+          cells.put(position + i, Levels.ofCells(values, persons));
+        } else {
           levels.put(position + i, new Levels(values, persons));
         }
       }
       position += wanted.get(f).inputs() * length;
     }
-    return levels;
+    return new Rounded(
+        new TableInputs(table, wanted, columns, words, encodings, cells, starts, length), levels);
   }
 
   /** After sorting, a position would not tell which rows a prediction is for. */
@@ -192,11 +210,17 @@ record TableInputs(
     int to = offset;
     for (int f = 0; f < wanted.size(); f++) {
       Column column = columns.get(f);
-      int count = wanted.get(f).inputs() * length;
+      List<Feature.Input> encoding = encodings.get(f);
+      int count = (encoding == null ? wanted.get(f).inputs() : encoding.size()) * length;
       Arrays.fill(target, to, to + count, 0);
       for (int i = 0; i < length; i++) {
-        if (wanted.get(f) instanceof Feature.Number number) {
-          target[to + i] = number.input(column.number(starts[sample] + i));
+        if (encoding != null) {
+          DoubleUnaryOperator round =
+              rounding.getOrDefault(to - offset + i, DoubleUnaryOperator.identity());
+          float cell = (float) round.applyAsDouble(column.number(starts[sample] + i));
+          for (int k = 0; k < encoding.size(); k++) {
+            target[to + k * length + i] = encoding.get(k).of(cell);
+          }
         } else {
           target[to + input(sample, f, i) * length + i] = 1;
         }

@@ -8,10 +8,12 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.Levels;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.People;
+import io.coppice.learning.data.Ramps;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -23,6 +25,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.DoubleUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -227,7 +231,27 @@ final class TableReview {
     }
     Moments rounded = Moments.of(usual);
     return new Feature.Number(
-        column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty());
+        column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty(), ramps(column));
+  }
+
+  /** None for windows, which would multiply the inputs. */
+  private Optional<Ramps> ramps(Column column) {
+    if (isTiny() || samples.length() > 1) {
+      return Optional.empty();
+    }
+    float[] cells = new float[rows.length];
+    IntStream.range(0, rows.length).forEach(i -> cells[i] = column.number(rows[i]));
+    DoubleUnaryOperator shared = Levels.ofCells(cells, persons);
+    Map<Double, Long> counts = new TreeMap<>();
+    Arrays.stream(usual(column))
+        .map(shared)
+        .filter(Double::isFinite)
+        .forEach(level -> counts.merge(level, 1L, Long::sum));
+    return Ramps.of(
+        counts.keySet().stream().mapToDouble(level -> level).toArray(),
+        counts.values().stream().mapToLong(count -> count).toArray(),
+        Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count(),
+        samples.features().size());
   }
 
   private boolean tellsClass(Column column) {

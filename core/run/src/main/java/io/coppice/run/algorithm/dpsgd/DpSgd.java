@@ -34,8 +34,7 @@ public final class DpSgd extends NetworkAlgorithm {
         new Choice("training.batch", "1", "each record is limited by itself"),
         new Choice("training.learning-rate", "0.1", "the most that a record adds"),
         new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
-        new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"),
-        new Choice("training.server-learning-rate", "0.007", "small steps suit noise"));
+        new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"));
   }
 
   /** Rejects what noise does not cover. */
@@ -53,6 +52,11 @@ public final class DpSgd extends NetworkAlgorithm {
         "training.local-steps",
         "With privacy.epsilon, a second step would see the records before there is noise; leave"
             + " training.local-steps out.");
+    problems.expect(
+        training.getWeightDecay() == 0,
+        "training.weight-decay",
+        "With privacy.epsilon, an update has only the gradients of records; leave"
+            + " training.weight-decay out.");
     // Versions that do not know epsilon stay away from a run with one sample per round.
     problems.expect(
         training.getBatchSize() == 1,

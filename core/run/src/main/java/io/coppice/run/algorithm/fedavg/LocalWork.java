@@ -109,13 +109,15 @@ final class LocalWork implements ClientWork {
           checkSpeed(steps, seconds, turn);
           long weight = Math.max(1, weight() * steps / training.getLocalSteps());
           choices = trainer.choices();
+          double decay = run.weightDecay(round) * steps / training.getLocalSteps();
           return new ClientUpdate(
               round,
               model.maskVersion(),
               weight,
               update.meanLoss(),
               seconds,
-              new Values.Mean(update.activeDelta()),
+              new Values.Mean(
+                  update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
               upload ? Optional.of(uploaded(importance, model)) : Optional.empty(),
               Optional.empty(),
               probed.filter(losses -> losses.getSamples() <= weight));
