@@ -21,6 +21,8 @@ import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.BitSet;
@@ -105,11 +107,18 @@ final class WrittenRun implements AutoCloseable {
 
   /** Reports that an agent has sent its update. */
   void report(String agent) {
+    submit(agent);
     metric(new AgentRound(round(), agent, 0.2 + 0.1 * random.nextDouble(), 1_000L, 500L));
   }
 
   void reject(String agent, RejectReason reason, String detail) {
-    ledger(new UpdateRejected(round(), agent, ByteBuffer.allocate(32), reason, detail));
+    ledger(new UpdateRejected(round(), agent, ContentDigest.of(submit(agent)), reason, detail));
+  }
+
+  private UpdateSubmitted submit(String agent) {
+    UpdateSubmitted submission = Submissions.of(run.id(), round(), agent);
+    writer.sendByRun(Topic.SUBMISSIONS, log.serdes().submissions, run.id(), submission);
+    return submission;
   }
 
   /** Closes the round. All other agents are missing. */

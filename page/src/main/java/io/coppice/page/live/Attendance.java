@@ -40,10 +40,6 @@ final class Attendance {
     training.setCharAt(agent, letter(seconds));
   }
 
-  boolean hasTrained(int agent) {
-    return agent < training.length() && training.charAt(agent) != UNKNOWN;
-  }
-
   private void grow(int agent) {
     int missing = Math.max(0, agent + 1 - fates.length());
     fates.repeat(NOT_ASKED, missing);
@@ -54,10 +50,6 @@ final class Attendance {
   private static char letter(double seconds) {
     double doublings = Math.log(Math.max(seconds, 1e-3) * 1e3) / Math.log(2);
     return (char) Math.min(LONGEST, SHORTEST + Math.round(3 * doublings));
-  }
-
-  int count(char fate) {
-    return (int) fates.chars().filter(one -> one == fate).count();
   }
 
   /** What the agents did, one letter each. */

@@ -20,7 +20,8 @@ import java.util.stream.Collectors;
 
 /**
  * Follows a log for any number of browsers. A single reader reads the topics {@code runs}, {@code
- * rounds}, {@code masks} and {@code metrics}, but never updates.
+ * rounds}, {@code masks} and {@code metrics}, and submissions from the oldest open round on. It
+ * never reads updates.
  */
 public final class LiveLog implements AutoCloseable {
 
@@ -96,6 +97,7 @@ public final class LiveLog implements AutoCloseable {
         readToEnd(reader, Topic.ROUNDS);
         reader.followFromStart(Topic.MASKS);
         reader.followFromStart(Topic.METRICS);
+        reader.followSince(List.of(Topic.SUBMISSIONS), state.openSince());
         while (!stopped) {
           poll(reader);
           state.read(

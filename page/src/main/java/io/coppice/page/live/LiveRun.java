@@ -9,6 +9,7 @@ import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.view.EventText;
+import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.Verdict;
@@ -21,6 +22,7 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -71,8 +73,8 @@ final class LiveRun {
   private final List<String> agents = new ArrayList<>();
   private final Map<String, Integer> numbers = new HashMap<>();
 
-  /** When an update of an agent was rejected last. */
-  private final Map<Integer, Long> rejectedAt = new HashMap<>();
+  /** Of the newest round, and of those that the ledger has not reached yet. */
+  private final List<UpdateSubmitted> submissions = new ArrayList<>();
 
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();
   private final TreeMap<Integer, Mask> masks = new TreeMap<>();
@@ -115,6 +117,7 @@ final class LiveRun {
       case LedgerEvent event -> take(event, entry);
       case MetricEntry metric -> takeMetric(metric.getEvent(), entry.timestamp());
       case MaskPublished mask -> take(mask, entry);
+      case UpdateSubmitted submission -> take(submission);
       case null, default -> {}
     }
     return taken instanceof MaskPublished mask ? Optional.of(mask) : Optional.empty();
@@ -126,7 +129,10 @@ final class LiveRun {
     switch (event) {
       case LedgerEvent.Joined(var joined) -> join(joined.getAgentId());
       case LedgerEvent.Opened(var opened) -> open(opened);
-      case LedgerEvent.Rejected(var rejected) -> reject(rejected, entry.timestamp());
+      case LedgerEvent.Rejected(var rejected) -> reject(rejected);
+      case LedgerEvent.Named(var named) ->
+          set(change(named.getRound()), named.getContributors(), Attendance.REPORTED);
+      case LedgerEvent.Finished _ -> submissions.clear();
       case LedgerEvent.Closed(var closed) -> close(closed, entry.timestamp());
       default -> {}
     }
@@ -161,6 +167,7 @@ final class LiveRun {
   }
 
   private void open(RoundOpened opened) {
+    submissions.removeIf(submission -> submission.getRound() < opened.getRound());
     Round round = change(opened.getRound());
     round.openedAt = opened.getOpenedAt().toEpochMilli();
     Set<Integer> asked =
@@ -168,8 +175,7 @@ final class LiveRun {
     for (int agent = 0; agent < agents.size(); agent++) {
       char fate = round.attendance.fate(agent);
       if (asked.contains(agent) && fate == Attendance.NOT_ASKED) {
-        round.attendance.set(
-            agent, round.attendance.hasTrained(agent) ? Attendance.REPORTED : Attendance.ASKED);
+        round.attendance.set(agent, Attendance.ASKED);
       } else if (!asked.contains(agent) && fate == Attendance.ASKED) {
         round.attendance.set(
             agent, Attendance.NOT_ASKED); // initial pruning asks one agent at a time
@@ -177,25 +183,22 @@ final class LiveRun {
     }
   }
 
-  private void reject(UpdateRejected rejected, long at) {
+  private void reject(UpdateRejected rejected) {
     Integer agent = numbers.get(rejected.getAgentId());
     Round round = change(rejected.getRound());
-    if (agent == null) {
-      return;
-    }
-    char fate = round.attendance.fate(agent);
-    if (fate == Attendance.ASKED || fate == Attendance.REPORTED) {
+    if (agent != null && round.attendance.fate(agent) == Attendance.ASKED) {
       round.attendance.set(agent, Attendance.REJECTED);
     }
-    rejectedAt.put(agent, at);
   }
 
   private void close(RoundClosed closed, long at) {
     Round round = change(closed.getRound());
     round.closedAt = at;
-    for (Contributor contributor : closed.getContributors()) {
-      round.attendance.set(numbers.get(contributor.getAgentId()), Attendance.COUNTED);
-    }
+    set(round, closed.getContributors(), Attendance.COUNTED);
+  }
+
+  private void set(Round round, List<Contributor> contributors, char fate) {
+    contributors.forEach(one -> round.attendance.set(numbers.get(one.getAgentId()), fate));
   }
 
   private void takeMetric(Object observed, long at) {
@@ -210,19 +213,17 @@ final class LiveRun {
         Round round = change(report.getRound());
         round.reportedAt = Math.max(round.reportedAt, at);
         if (agent != null) {
-          report(round.attendance, agent, report.getTrainSeconds(), at);
+          round.attendance.trained(agent, report.getTrainSeconds());
         }
       }
       default -> {} // initial pruning's progress is part of the status
     }
   }
 
-  private void report(Attendance attendance, int agent, double trainSeconds, long at) {
-    attendance.trained(agent, trainSeconds);
-    char fate = attendance.fate(agent);
-    boolean again = fate == Attendance.REJECTED && rejectedAt.get(agent) < at;
-    if (fate == Attendance.ASKED || again) {
-      attendance.set(agent, Attendance.REPORTED);
+  private void take(UpdateSubmitted submission) {
+    if (view.newestRound().filter(round -> round.getRound() > submission.getRound()).isEmpty()) {
+      submissions.add(submission);
+      view.openRound().ifPresent(round -> change(round.getRound()));
     }
   }
 
@@ -252,6 +253,11 @@ final class LiveRun {
     }
   }
 
+  /** When the open round began, in milliseconds since the epoch. */
+  Optional<Long> openSince() {
+    return view.openRound().map(round -> round.getOpenedAt().toEpochMilli());
+  }
+
   /** The position of a mask in the log; empty if there is no such version. */
   Optional<LogPosition> maskPosition(int maskVersion) {
     return Optional.ofNullable(masks.get(maskVersion)).map(Mask::position);
@@ -266,7 +272,7 @@ final class LiveRun {
       json.remove("classes"); // the page does not show them, and every change sends the status
     }
     json.put("lastRoundNumber", run().lastRound());
-    view.openRound().ifPresent(open -> json.set("open", status(open)));
+    OpenRound.of(view, submissions).ifPresent(open -> json.set("open", status(open)));
     for (String trouble : List.of("missing", "slow")) {
       ObjectNode named = (ObjectNode) json.get(trouble);
       json.put(trouble + "Names", named.size());
@@ -277,14 +283,9 @@ final class LiveRun {
     return json;
   }
 
-  private ObjectNode status(RoundOpened open) {
-    Attendance attendance = rounds.get(open.getRound()).attendance;
-    List<String> missing =
-        open.getParticipants().stream()
-            .filter(
-                id ->
-                    numbers.containsKey(id) && attendance.fate(numbers.get(id)) == Attendance.ASKED)
-            .toList();
+  private ObjectNode status(OpenRound answers) {
+    RoundOpened open = answers.round();
+    Set<String> missing = answers.missing();
     ObjectNode json =
         JSON.createObjectNode()
             .put("round", open.getRound())
@@ -292,7 +293,7 @@ final class LiveRun {
             .put("deadlineAt", open.getDeadlineAt().toEpochMilli())
             .put("asked", open.getParticipants().size())
             .put("quorum", run().definition().getParticipation().getQuorum())
-            .put("reported", attendance.count(Attendance.REPORTED))
+            .put("reported", answers.reported().size())
             .put("unblinding", view.isUnblinding())
             .put("missingAgents", missing.size());
     ArrayNode names = json.putArray("missing");
@@ -364,6 +365,18 @@ final class LiveRun {
     return about;
   }
 
+  /** The ledger says who has reported only when a round stops waiting for agents. */
+  private String fates(int number, Round round) {
+    char[] fates = round.attendance.fates().toCharArray();
+    if (view.openRound().filter(open -> open.getRound() == number).isPresent()
+        && !view.isUnblinding()) {
+      for (String agent : OpenRound.of(view, submissions).orElseThrow().reported()) {
+        fates[numbers.get(agent)] = Attendance.REPORTED;
+      }
+    }
+    return new String(fates);
+  }
+
   private ObjectNode round(int number, Round round) {
     return view.round(number)
         .map(RunJson::of)
@@ -373,7 +386,7 @@ final class LiveRun {
         .put("reportedAt", round.reportedAt)
         .put("closedAt", round.closedAt)
         .put("decidedAt", round.decidedAt)
-        .put("fates", round.attendance.fates())
+        .put("fates", fates(number, round))
         .put("training", round.attendance.training());
   }
 }

@@ -34,6 +34,7 @@ final class LiveRuns {
   private final List<Entry> early = new ArrayList<>();
   private long version = 1;
   private double read;
+  private long newestAt;
 
   LiveRuns(MaskStore masks) {
     this.masks = masks;
@@ -52,13 +53,14 @@ final class LiveRuns {
     return runs.containsKey(run);
   }
 
-  /** Applies the next records of ledgers, masks and metrics. */
+  /** Applies the next records of ledgers, masks, submissions and metrics. */
   synchronized void take(Collection<Entry> entries) {
     if (entries.isEmpty()) {
       return;
     }
     version++;
     for (Entry entry : entries) {
+      newestAt = Math.max(newestAt, entry.timestamp());
       LiveRun run = runs.get(entry.key());
       if (run != null) {
         run.take(entry, version).ifPresent(mask -> masks.keep(entry.key(), mask));
@@ -78,6 +80,13 @@ final class LiveRuns {
       read = fraction;
       version++;
     }
+  }
+
+  /** The broker's time from which submissions can belong to a round that is still open. */
+  synchronized long openSince() {
+    return runs.values().stream()
+        .flatMap(run -> run.openSince().stream())
+        .reduce(newestAt, Math::min);
   }
 
   /** A run's definition. */

@@ -204,8 +204,11 @@ function troubles(live, status, { waiting }) {
 
 /** The agents that an open round waits for. */
 export function waitingText({ round, openedAt, missing, missingAgents, unblinding }, now) {
-  if (unblinding) return `${sentenceCase(roundName(round))} has its updates, and waits for keepers to unblind the sum.`;
   const others = missingAgents - missing.length;
+  if (unblinding) {
+    const keepers = missing.length ? `: ${missing.join(', ')}${others > 0 ? ` and ${others} more` : ''}` : '';
+    return `${sentenceCase(roundName(round))} has its updates, and waits for keepers to unblind the sum${keepers}.`;
+  }
   return (
     `${sentenceCase(roundName(round))} has waited ${clock((now - openedAt) / 1000)} for ` +
     `${missing.join(', ')}${others > 0 ? ` and ${count(others, 'other')}` : ''}.`

@@ -26,13 +26,17 @@ import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RecordSerde;
+import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
+import io.coppice.testing.Submissions;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -111,7 +115,12 @@ class LiveRunsTest {
     take(Topic.MASKS, serdes.masks, mask);
   }
 
+  private void submit(UpdateSubmitted submission) {
+    take(Topic.SUBMISSIONS, serdes.submissions, submission);
+  }
+
   private void report(int agent) {
+    submit(Submissions.of("run", state.round(), "agent-" + agent));
     take(
         Topic.METRICS,
         serdes.metrics,
@@ -178,6 +187,32 @@ class LiveRunsTest {
   }
 
   @Test
+  void aRejectedForgeryDoesNotHideAnUpdate() {
+    start(definition(3), 3);
+    report(0);
+    for (String agent : List.of("agent-0", "agent-1")) {
+      UpdateSubmitted forged = Submissions.of("run", 0, agent);
+      forged.setWeight(2);
+      submit(forged);
+      ledger(
+          new UpdateRejected(
+              0, agent, ContentDigest.of(forged), RejectReason.BAD_SIGNATURE, "forged"));
+    }
+    assertThat(changes("").at("/details/run/rounds/0/fates").asText()).isEqualTo("rxa");
+    assertThat(changes("").at("/runs/0/open/reported").asInt()).isOne();
+  }
+
+  @Test
+  void aSubmissionMayBeReadBeforeItsRound() {
+    start(definition(2), 2);
+    report(0);
+    submit(Submissions.of("run", 1, "agent-1"));
+    close();
+    open();
+    assertThat(changes("").at("/details/run/rounds/1/fates").asText()).isEqualTo("ar");
+  }
+
+  @Test
   void sendsEverythingToReadersOfAnotherState() {
     start(definition(2), 2);
     JsonNode all = changes(new LiveRuns(new MaskStore(null)).version());
@@ -208,12 +243,15 @@ class LiveRunsTest {
     List<Contributor> three = contributors(List.of("agent-0", "agent-1", "agent-2"));
     Instant late = Instant.EPOCH.plusSeconds(3600);
     ledger(new ContributorsNamed(0, CloseReason.DEADLINE, three, late));
+    submit(Submissions.of("run", 0, "north"));
     JsonNode all = changes("");
-    assertThat(all.at("/runs/0/open/missing")).isEmpty();
+    assertThat(all.at("/runs/0/open/missing"))
+        .map(JsonNode::asText)
+        .containsExactly("east", "west");
     assertThat(all.at("/runs/0/open/unblinding").asBoolean()).isTrue();
     assertThat(all.at("/runs/0/missing/agent-3").asText())
         .isEqualTo("has been silent since round 0");
-    assertThat(all.at("/details/run/rounds/0/fates").asText()).isEqualTo("aaas");
+    assertThat(all.at("/details/run/rounds/0/fates").asText()).isEqualTo("rrrs");
   }
 
   @Test

@@ -14,7 +14,8 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Who has reported in the open round.
+ * Who has reported in the open round, for terminal and page. In a round that is being unblinded,
+ * the participants are the keepers.
  *
  * @param reported participants with an update that is not rejected
  * @param rejected participants with only rejected updates; they may try again
@@ -33,17 +34,18 @@ public record OpenRound(
    * @return empty if no round is open
    */
   public static Optional<OpenRound> read(Log log, RunView view) {
+    return view.openRound()
+        .map(round -> log.submissions(view.run(), round.getOpenedAt().toEpochMilli()))
+        .flatMap(submissions -> of(view, submissions));
+  }
+
+  /** Like {@link #read}, for a caller that follows the submissions itself. */
+  public static Optional<OpenRound> of(RunView view, Collection<UpdateSubmitted> submissions) {
     Set<ByteBuffer> refused =
         view.newestRejections().stream()
             .map(UpdateRejected::getSubmissionDigest)
             .collect(Collectors.toSet());
-    return view.openRound()
-        .map(
-            round ->
-                of(
-                    round,
-                    log.submissions(view.run(), round.getOpenedAt().toEpochMilli()),
-                    refused));
+    return view.openRound().map(round -> of(round, submissions, refused));
   }
 
   /**
@@ -56,7 +58,7 @@ public record OpenRound(
     SortedSet<String> rejected = new TreeSet<>();
     for (UpdateSubmitted submission : submissions) {
       if (submission.getRound() == round.getRound()) {
-        boolean isRefused = refused.contains(ContentDigest.of(submission));
+        boolean isRefused = !refused.isEmpty() && refused.contains(ContentDigest.of(submission));
         (isRefused ? rejected : reported).add(submission.getAgentId());
       }
     }

@@ -202,7 +202,7 @@ public final class RunView implements AutoCloseable {
   /**
    * Takes the next record of the run.
    *
-   * @return its event, mask or metric; empty if it is invalid, and was ignored
+   * @return its event, mask, metric or submission; empty if it was ignored
    */
   public Optional<?> take(Entry entry) {
     switch (entry.topic()) {
@@ -220,6 +220,9 @@ public final class RunView implements AutoCloseable {
         Optional<MetricEntry> metric = records.metric(entry);
         metric.map(MetricEntry::getEvent).ifPresent(event -> takeMetric(event, entry.timestamp()));
         return metric;
+      }
+      case SUBMISSIONS -> {
+        return finished == null ? records.submission(entry) : Optional.empty();
       }
       default -> throw new IllegalStateException("not followed: " + entry.topic());
     }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.UpdateSubmitted;
-import java.nio.ByteBuffer;
+import io.coppice.testing.Submissions;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -20,17 +20,8 @@ class OpenRoundTest {
   private int submissions;
 
   private UpdateSubmitted submission(String agent, int round) {
-    return UpdateSubmitted.newBuilder()
-        .setRunId("run")
-        .setRound(round)
-        .setAgentId(agent)
-        .setMaskVersion(0)
-        .setWeight(1)
+    return UpdateSubmitted.newBuilder(Submissions.of("run", round, agent))
         .setTrainLoss(submissions++)
-        .setTrainSeconds(0)
-        .setPayloadBytes(0)
-        .setShards(List.of())
-        .setSignature(ByteBuffer.allocate(0))
         .build();
   }
 
