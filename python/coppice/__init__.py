@@ -62,14 +62,18 @@ def join(
     node_config -- for a ClientApp, such as {"partition-id": 0, "num-partitions": 3}
     run        -- the id of the run whose weights you want
     open_runs  -- also takes part in runs that are not private; there, everybody can read your updates
-    max_epsilon -- how much all runs with noise together may reveal about one sample, such as 8, "none" or "8 always"
-                  (then you stay away from runs without noise); later starts remember it; by default, you are asked
+    max_epsilon -- how much all runs with differential privacy together may reveal about one sample, such as 8, "none"
+                  or "8 always" (then you stay away from other runs); later starts remember it; by default, you
+                  are asked
     directory  -- keeps your key and your answers; by default, your name in the invitation
     proxy      -- such as http://user:password@proxy:3128; later starts remember it; "" for that of HTTPS_PROXY
+
+    Raises Refused if the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
+    or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not catch it.
     """
     trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config)
     invited = Invitation.read(invitation)
-    takes_few = open_runs or max_epsilon is not None  # runs with noise must not tell 49 samples from 50
+    takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
     if fault := trainer.rehearse() or (None if takes_few else too_few(trainer.private_samples())):
         raise Refused(f"You cannot take part: {fault}.")
     partner = Partner(invited, directory)
@@ -108,6 +112,9 @@ def evaluate(
     run       -- a run's id; without it, the newest run
 
     The others are those of coppice.join.
+
+    Raises Refused if the arguments are unusable, the directory has no such run, or your network does not fit the run.
+    Ctrl-C raises it, too.
     """
     trainer = _trainer(model, data, loss, step, device, data, client, run_config, node_config)
     opened = open_run(directory, run)
@@ -143,6 +150,8 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     """Writes the weights of a network, such as net.npz. The operator defines a run with them.
 
     A client of Flower has them in get_parameters({}). For a ClientApp, give its state_dict or ArrayRecord.
+
+    Raises Refused for any other kind of model, and OSError if the file cannot be written.
     """
     if isinstance(model, list):
         np.savez(file, *(np.asarray(array, np.float32) for array in model))

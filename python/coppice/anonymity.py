@@ -1,6 +1,6 @@
 """Keeps a weight from belonging to fewer than five samples. Its public sum would show their labels.
 
-Only for private runs without noise: under differential privacy, the fifth sample must not change four others.
+Only for private runs without differential privacy. With it, the fifth sample must not change four others.
 """
 
 import collections

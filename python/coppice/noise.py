@@ -52,17 +52,17 @@ def promise(run: Run) -> str:
     epsilon = run.definition["privacy"]["epsilon"]
     right = math.ceil(50 * math.erfc(-math.sqrt(cost_of(epsilon) / 8)))
     return (
-        f"Run {run.id} has noise. Single records are protected (epsilon {epsilon:g}, delta 1e-5): who knows everything"
-        f" except whether one record was used, guesses right in at most {right} of 100 cases. Chance is 50. Each sample"
-        " counts as one record, so a person with several is protected less. Not covered: other runs on the same"
-        " records, and what the first weights know.")
+        f"Run {run.id} has differential privacy. Single records are protected (epsilon {epsilon:g}, delta 1e-5)."
+        f" Was a record used? An attacker who knows all other data guesses right at most {right} % of the time."
+        " Chance is 50 %. The privacy unit is one sample, so a person with several is protected less."
+        " Not covered: other runs on the same records, and what the first weights know.")
 
 
 class Limit(NamedTuple):
     """What an owner allows."""
 
-    epsilon: float  # of all runs with noise together
-    always: bool  # stay away from runs without noise
+    epsilon: float  # of all runs with differential privacy together
+    always: bool  # stay away from runs without differential privacy
 
     @staticmethod
     def parse(text: str) -> "Limit":

@@ -21,7 +21,7 @@ UNSIGNED = {"DELTA": "<u4", "IMPORTANCE": "<u8"}
 SIGNED = {"DELTA": "<i4", "IMPORTANCE": "<i8"}
 LIMIT = {"DELTA": 1 << 30, "IMPORTANCE": 1 << 62}
 UPLOAD_UNIT = 2.0**-32
-EXACT_SHARES = 64  # with noise, an agent's numbers stay below 2^24, so a float holds them without rounding
+EXACT_SHARES = 64  # with differential privacy, an agent's numbers stay below 2^24, so a float holds them exactly
 X25519_BYTES = 32  # of an encapsulation
 
 
@@ -40,7 +40,7 @@ def unit(run: Record, kind: str) -> float:
 
 
 def sensitivity(run: Record, number: int) -> float:
-    """The longest vector that a record may add to the sum of a round with noise, in units."""
+    """The longest vector that a record may add to the sum of a round with differential privacy, in units."""
     return float(run["training"]["learningRate"] * run["training"]["learningRateDecay"]**number) / unit(run, "DELTA")
 
 

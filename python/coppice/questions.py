@@ -17,10 +17,10 @@ from coppice.refused import Refused
 from coppice.sets import Keys, Sets
 
 LIMIT_QUESTION = """
-A run protects single records with noise. Such runs need no further question, even with
-fewer partners or other weights. Comparing them can still show what your data add on
-average. Add the word 'always' to stay away from runs without noise.
-How much may all runs with noise together reveal about one record? 1: very little, 8: usual, none: no limit  [8] """
+A run has differential privacy: noise protects single records. Such runs need no further
+question, even with fewer partners or other weights. Comparing them can still show what your
+data add on average. Add the word 'always' to stay away from all other runs.
+How much may all such runs together reveal about one record? 1: very little, 8: usual, none: no limit  [8] """
 
 
 class Questions:

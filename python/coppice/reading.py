@@ -76,7 +76,7 @@ class Bundle:
 
 
 class OpenedRun:
-    """What happened in a run, as data frames, and its model."""
+    """What happened in a run, as data frames, and its model. Without pandas, the frames raise Refused."""
 
     def __init__(self, evidence: Evidence, definition: Record) -> None:
         self.evidence = evidence
@@ -116,7 +116,10 @@ class OpenedRun:
             for evaluated in self.events("metrics", "RoundEvaluated")])
 
     def load(self, model: "torch.nn.Module", after: int | None = None) -> "dict[str, torch.Tensor]":
-        """Gives a network the newest weights of the run, or those after a round. Returns its state_dict."""
+        """Gives a network the newest weights of the run, or those after a round. Returns its state_dict.
+
+        Raises Refused if the run has another network, or if the log has no model of that round.
+        """
         from coppice.training import Network
 
         if not self.definition.get("model"):
@@ -168,6 +171,8 @@ def open_run(path: str | os.PathLike[str], run: str | None = None) -> OpenedRun:
 
     path -- the directory that coppice.join or 'coppice join' keeps for a partner, such as clinic-a; that of
             'coppice host'; or a bundle of 'coppice audit export'
+
+    Raises Refused if the path is none of these, or has no such run.
     """
     directory = Path(path)
     evidence: Evidence

@@ -31,7 +31,8 @@ def run_faults(run: Run, partner: Partner, open_runs: bool) -> Iterator[Fault]:
             yield f"it knows {partner.name} by another key; ask the operator for a new run", "KEYS"
         if partner.name not in run.definition["privacy"]["keepers"]:
             yield f"{partner.name} is not one of its keepers", "PRIVACY"
-        faults = noise_faults(run.definition) if run.has_differential_privacy else sum_faults(run.definition, run.last_round)
+        faults = (noise_faults(run.definition) if run.has_differential_privacy
+                  else sum_faults(run.definition, run.last_round))
         yield from ((fault, "CONSENT") for fault in faults)
     elif not open_runs:
         yield "it is open, so everybody could read your updates; allow that with open_runs=True", "PRIVACY"

@@ -26,7 +26,10 @@ class Sets:
         return answers[-1] if answers else None
 
     def absence(self, partners: Keys, has_differential_privacy: bool = False) -> str | None:
-        """The reason for the operator, unless the owner has agreed. With noise, it is enough to know everybody."""
+        """The reason for the operator, unless the owner has agreed.
+
+        With differential privacy, it is enough to know everybody.
+        """
         if self.retired(partners):
             return "RETIRED"
         answer = self.answer(partners) or ("yes" if has_differential_privacy and self.knows(partners) else None)

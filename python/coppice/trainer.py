@@ -24,14 +24,14 @@ class Work:
     seed: list[int] | None  # of the batches; without it, nobody may be able to guess them
     needs_gradients: bool  # also those of pruned weights
     class_weights: list[float] | None = None  # how much a sample of each class counts
-    sensitivity: float | None = None  # with noise: the longest vector that a record may add, in whole numbers
+    sensitivity: float | None = None  # for DP-SGD: the longest vector that a record may add, in whole numbers
 
 
 @dataclass(frozen=True)
 class Trained:
     """What a trainer has found."""
 
-    delta: Floats  # the change of all parameters; with noise, in whole numbers
+    delta: Floats  # the change of all parameters; with differential privacy, in whole numbers
     gradients: Floats  # summed over the steps, also those of pruned parameters
     loss: float | None
 
@@ -90,7 +90,7 @@ class Trainer(Protocol):
         """Why the sum of updates could show single samples of this data."""
 
     def record_fault(self) -> str | None:
-        """Why it cannot limit what each record adds, as runs with noise need it."""
+        """Why it cannot limit what each record adds, as runs with differential privacy need it."""
 
     def arrange(self, tensors: list[Record]) -> str | None:
         """Takes the order of a run's definition. Returns what does not fit."""

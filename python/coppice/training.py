@@ -200,7 +200,10 @@ class TorchTrainer:
         return min(len(usable), len(self.anonymous(usable)) + 2 * LEAST_PEOPLE)
 
     def anonymous(self, usable: Sequence[int]) -> Sequence[int]:
-        """Those that a private run without noise may use. Only the script understands the batches of a step."""
+        """Those that a private run without differential privacy may use.
+
+        Only the script understands the batches of a step.
+        """
         if self.step:
             return usable
         if not self.anonymity or self.anonymity.usable != usable:

@@ -76,11 +76,13 @@ class LocalWork:
             number, training["localSteps"], training["batchSize"],
             training["learningRate"] * training["learningRateDecay"] ** number,
             asked.start.active(), asked.start.mask, None if self.run.is_private else seed, self._needs_gradients(),
-            class_weights(self.run.definition), sensitivity(self.run.definition, number) if self.run.has_differential_privacy else None))
+            class_weights(self.run.definition),
+            sensitivity(self.run.definition, number) if self.run.has_differential_privacy else None))
         seconds = time.monotonic() - begin
         if not np.isfinite(trained.delta).all():
             raise Refused(
-                f"Round {number + 1} of run {self.run.id}: the training diverged. Look for gaps in your data. If there"
+                f"Round {number + 1} of run {self.run.id}: the training diverged. Look for missing values in your"
+                " data. If there"
                 " are none, a lower training.learning-rate may help.", "DATA")
         delta = trained.delta
         if training.get("weightDecay") and not self.run.has_noise:

@@ -1,4 +1,4 @@
-"""Without noise, no weight belongs to a few samples, and no definition makes a script fail on one."""
+"""Without differential privacy, no weight belongs to a few samples, and no definition makes a script fail on one."""
 
 from pathlib import Path
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Conventional federated learning as a plain PyTorch loop: the peer in the race to a target accuracy.
+"""Federated averaging (FedAvg) as a plain PyTorch loop: the peer in the race to a target accuracy.
 
 One process without network, log or framework: no Python framework can be sooner with the same model. Network, data,
 shares, batches and evaluation are those of `coppice demo`. The time counts from the start of the program.

@@ -28,8 +28,8 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * What all runs with noise together may reveal about one record of an agent. The agent counts that
- * itself, in a file, and believes nobody. The Python package shares the file.
+ * What all runs with differential privacy together may reveal about one record of an agent. The
+ * agent counts that itself, in a file, and believes nobody. The Python package shares the file.
  */
 /*
  *  A line has the rounds of a run that are spent, or those that are still reserved. Spent rounds
@@ -46,8 +46,8 @@ public final class Budget {
   /**
    * What an owner allows.
    *
-   * @param epsilon of all runs with noise together; infinite for no limit
-   * @param always whether the agent stays away from runs without noise
+   * @param epsilon of all runs with differential privacy together; infinite for no limit
+   * @param always whether the agent stays away from runs without differential privacy
    */
   public record Limit(double epsilon, boolean always) {
 
@@ -110,7 +110,8 @@ public final class Budget {
   }
 
   /**
-   * @throws RefusedException if a run has no noise, and the owner wants it in every run
+   * @throws RefusedException if a run has no differential privacy, and the owner wants it in every
+   *     run
    */
   void checkDifferentialPrivacy(RunDefinition run) {
     if (!run.hasDifferentialPrivacy() && limit.get().filter(Limit::always).isPresent()) {

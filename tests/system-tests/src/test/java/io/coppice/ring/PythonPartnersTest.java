@@ -155,7 +155,7 @@ class PythonPartnersTest {
     Encoding.FLOAT32.decode(log.aggregates().getLast().getValues(), means, 0, means.length);
     assertThat(IntStream.range(0, means.length).filter(i -> Math.abs(means[i]) < expected).count())
         .isBetween(means.length * 30L / 100, means.length * 75L / 100);
-    assertThat(output("clinic-1")).contains("at most 80 of 100 cases");
+    assertThat(output("clinic-1")).contains("at most 80 % of the time");
     assertThat(directory.resolve("clinic-1/clinic-1/budget.txt")).content().contains("noisy ");
   }
 

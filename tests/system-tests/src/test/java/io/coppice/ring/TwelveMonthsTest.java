@@ -231,13 +231,15 @@ class TwelveMonthsTest extends CoalitionStory {
         .contains("Follows from privacy.epsilon", "Records of tumours-1, ", "allows 1 run like");
     north.run("join", "--max-epsilon", "none");
     for (Machine hospital : List.of(east, south)) {
-      joins.get(hospital).await("How much may all runs with noise");
+      joins.get(hospital).await("How much may all such runs");
       joins.get(hospital).answer("");
     }
     awaitEnd("tumours-11");
-    joins.get(east).await("Run tumours-11 has noise. Single records are protected (epsilon 8,");
+    joins
+        .get(east)
+        .await("Run tumours-11 has differential privacy. Single records are protected (epsilon 8,");
     assertThat(command("run status tumours-11")).contains("epsilon 8 of 8 is spent");
-    assertThat(command("run show tumours-11")).contains("at most 80 of 100 cases");
+    assertThat(command("run show tumours-11")).contains("at most 80 % of the time");
     assertThat(command("result tumours-11 --out", operator.file("noisy")))
         .contains("Trained with differential privacy")
         .doesNotContain("Warning");

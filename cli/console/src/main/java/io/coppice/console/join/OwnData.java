@@ -89,7 +89,8 @@ public final class OwnData {
   private Dataset read(Consumer<String> say) {
     Dataset data = Datasets.open(path, Split.TRAIN);
     Dataset usable = usable(data);
-    // Runs with noise need no minimum, and must not be able to tell 49 people from 50.
+    // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
+    // 50.
     if (usable.people() < LEAST && !home.hasConsented() && home.limit().isEmpty()) {
       throw new DataFormatException(
           "%s has %d samples of different people; a private run needs at least %d, or the"
@@ -166,8 +167,8 @@ public final class OwnData {
   }
 
   /**
-   * The data for a run with noise: all of the newest. With lots, the fiftieth new person would let
-   * 49 others in, which is more than the noise hides.
+   * The data for a run with differential privacy: all of the newest. With lots, the fiftieth new
+   * person would let 49 others in, which is more than the noise hides.
    *
    * @param promise is told once the agent takes part
    */
@@ -178,7 +179,7 @@ public final class OwnData {
         Optional.empty(),
         Optional.empty(),
         fitted -> {
-          say.accept("Run " + runId + " has noise. " + String.join(" ", promise));
+          say.accept("Run " + runId + " has differential privacy. " + String.join(" ", promise));
           say.accept(fitted.aboutRecords());
           fitted.notes().stream().filter(note -> !data.notes().contains(note)).forEach(say);
           return fitted;

@@ -37,7 +37,7 @@ public record PartnerHome(String partner, Path directory) {
   /** The question whether runs may bring networks of their own. */
   public static final String ANY_NETWORK = "any-network";
 
-  /** The question how much all runs with noise may reveal. */
+  /** The question how much all runs with differential privacy may reveal. */
   private static final String MAX_EPSILON = "max-epsilon";
 
   private static final String HEAD =

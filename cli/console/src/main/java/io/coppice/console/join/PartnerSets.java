@@ -211,7 +211,7 @@ record PartnerSets(PartnerHome home) implements Agreements {
     return LogMemory.isLost(home, runId);
   }
 
-  /** A "no" counts for runs with noise, too. */
+  /** A "no" counts for runs with differential privacy, too. */
   @Override
   public Optional<Boolean> toRunWithNoise(Set<Partner> partners) {
     return toRun(partners).or(() -> Agreements.super.toRunWithNoise(partners));

@@ -196,7 +196,7 @@ public final class Questions {
     }
   }
 
-  /** Asks once, when the first run with noise appears. */
+  /** Asks once, when the first run with differential privacy appears. */
   private boolean askLimit(List<RunDefinition> runs) {
     if (hasAskedLimit
         || home.limit().isPresent()
@@ -212,14 +212,14 @@ public final class Questions {
     out.println(
         """
 
-        A run protects single records with noise. Such runs need no further question, even with
-        fewer partners or other weights. Comparing them can still show what your data add on
-        average. Add the word 'always' to stay away from runs without noise.\
+        A run has differential privacy: noise protects single records. Such runs need no further
+        question, even with fewer partners or other weights. Comparing them can still show what your
+        data add on average. Add the word 'always' to stay away from all other runs.\
         """);
     while (home.limit().isEmpty()) {
       Optional<String> answer =
           line(
-              "How much may all runs with noise together reveal about one record? 1: very little,"
+              "How much may all such runs together reveal about one record? 1: very little,"
                   + " 8: usual, none: no limit  [8]");
       try {
         if (answer.isEmpty()) {

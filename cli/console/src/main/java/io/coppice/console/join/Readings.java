@@ -52,8 +52,8 @@ record Readings(PartnerHome home) {
     /** Covered by what {@code join} has shown. */
     FIRST,
     /**
-     * The same, but it lacks a frequent class or most columns. Only runs without noise need a yes
-     * for that.
+     * The same, but it lacks a frequent class or most columns. Only runs without differential
+     * privacy need a yes for that.
      */
     ONLY_WITH_NOISE;
 
@@ -145,7 +145,7 @@ record Readings(PartnerHome home) {
     return changes;
   }
 
-  /** A no to a run without noise does not end a series with noise. */
+  /** A no to a run without differential privacy does not end a series with differential privacy. */
   void remember(RunDefinition run, boolean agrees) {
     if (agrees || !agreed().contains(file(run))) {
       write(file(run), agrees ? Answer.YES : Answer.NO, text(file(run)).stream());

@@ -44,7 +44,8 @@ final class RunShowCommand extends Subcommand {
             ? "open: everybody who reads the log can read every update"
             : "private: nobody can read a single update",
         promise.isEmpty()
-            ? "It has no noise (privacy.epsilon), so its model may remember a single record."
+            ? "It has no differential privacy (privacy.epsilon), so its model may remember a"
+                + " single record."
             : String.join(System.lineSeparator(), promise));
     TextTable settings = new TextTable(3, "setting", "value", "");
     for (Setting setting : Settings.ALL) {

@@ -62,7 +62,7 @@ record Summary(
   }
 
   /**
-   * Conventional federated learning with the same rounds and agents: full updates and aggregates in
+   * Federated averaging (FedAvg) with the same rounds and agents: full updates and aggregates in
    * float32, and the cost model at density 1.
    */
   record Conventional(long modelBytes, long bytesUp, long bytesDown, double estimatedSeconds) {}
@@ -108,7 +108,7 @@ record Summary(
     verdict.flatMap(Verdict::recall).ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));
-    out.printf("%n%-28s %14s %14s %8s%n", "", "this run", "conventional", "ratio");
+    out.printf("%n%-28s %14s %14s %8s%n", "", "this run", "FedAvg", "ratio");
     row(out, "model size", modelBytes, conventional.modelBytes);
     row(out, "sent by agents", bytesUp, conventional.bytesUp);
     row(out, "read by agents", bytesDown, conventional.bytesDown);

@@ -121,7 +121,7 @@ public final class PreparationGraph {
     return joined.getOutput(0);
   }
 
-  /** Fills gaps and scales as {@link Feature.Number} does. */
+  /** Fills missing values and scales as {@link Feature.Number} does. */
   private String scaled(String name, List<Feature.Number> columns) {
     String own = PREFIX + name;
     List<Feature.Input> inputs = new ArrayList<>();

@@ -14,8 +14,8 @@ import java.util.Map;
 
 /**
  * Reads what scikit-learn's converter adds to a network: an output with the predicted class, a list
- * of dictionaries instead of probabilities, and a scaler with an operator of its own. Gaps never
- * reach a network, so nothing fills them here.
+ * of dictionaries instead of probabilities, and a scaler with an operator of its own. Missing
+ * values never reach a network, so nothing fills them here.
  */
 final class ScikitLearn {
 

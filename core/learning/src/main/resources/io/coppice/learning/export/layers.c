@@ -3,20 +3,20 @@ typedef struct { int size, stride, padding, dilation; } cp_axis;
 typedef struct { cp_shape in, out; cp_axis rows, columns; } cp_window;
 typedef struct { int source, words; float low, high, origin, divisor, offset, missing; } cp_column;
 
-/* Scales numbers and fills their gaps. The number of a word becomes one input per word. */
+/* Scales numbers and fills missing ones. The number of a word becomes one input per word. */
 static void cp_prepare(const float *in, float *y, int count, int plane, const cp_column *column) {
   for (; count--; column++) {
     const float *x = in + column->source * plane;
     for (int i = 0; i < plane; i++) {
       union { float value; unsigned bits; } cell = {x[i]};
-      int gap = (cell.bits & 0x7fffffffu) > 0x7f800000u; /* -ffast-math would drop x != x */
+      int is_nan = (cell.bits & 0x7fffffffu) > 0x7f800000u; /* -ffast-math would drop x != x */
       if (column->words) {
-        int known = !gap && x[i] >= 0 && x[i] < (float) column->words;
+        int known = !is_nan && x[i] >= 0 && x[i] < (float) column->words;
         for (int word = 0; word <= column->words; word++)
           y[word * plane + i] = (float) (word == (known ? (int) x[i] : column->words));
       } else {
         float value = x[i] < column->low ? column->low : x[i] > column->high ? column->high : x[i];
-        y[i] = gap ? column->missing : (value - column->origin) / column->divisor - column->offset;
+        y[i] = is_nan ? column->missing : (value - column->origin) / column->divisor - column->offset;
       }
     }
     y += (column->words + 1) * plane;

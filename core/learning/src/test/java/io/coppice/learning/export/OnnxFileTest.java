@@ -349,7 +349,7 @@ class OnnxFileTest {
     return parameters;
   }
 
-  /** The table's cells; gaps are NaN or an empty word. */
+  /** The table's cells; missing values are NaN or an empty word. */
   private static Map<String, Object> cells(boolean hasWords, int window) {
     float[] sizes = {1.5f, Float.NaN, 0};
     float[] ages = {41, Float.NaN, 60};

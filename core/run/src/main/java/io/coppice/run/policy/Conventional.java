@@ -2,7 +2,7 @@ package io.coppice.run.policy;
 
 import io.coppice.run.RunDefinition;
 
-/** Conventional federated learning (FedAvg): the mask never changes. */
+/** Federated averaging (FedAvg): the mask never changes. */
 public final class Conventional extends UndecidedPolicy {
 
   @Override
@@ -12,6 +12,6 @@ public final class Conventional extends UndecidedPolicy {
 
   @Override
   public String summary() {
-    return "conventional federated learning, nothing is pruned";
+    return "federated averaging (FedAvg), nothing is pruned";
   }
 }

@@ -35,7 +35,10 @@ public interface Agreements {
     return toRun(partners);
   }
 
-  /** The same for a run with noise. It needs no question if the owner knows all its partners. */
+  /**
+   * The same for a run with differential privacy. It needs no question if the owner knows all its
+   * partners.
+   */
   default Optional<Boolean> toRunWithNoise(Set<Partner> partners) {
     return partners.stream().allMatch(this::knows) ? Optional.of(true) : toRun(partners);
   }

@@ -11,16 +11,17 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * What noise promises about a run and its model, in plain words. A model also knows what the
- * earlier runs of its series have learnt, so they count, too.
+ * What differential privacy promises about a run and its model, in plain words. A model also knows
+ * what the earlier runs of its series have learnt, so they count, too.
  *
- * @param muSquared the square of mu, of the whole series; 0 if the run has no noise
+ * @param muSquared the square of mu, of the whole series; 0 if the run has no differential privacy
  * @param limits sentences on what the promise covers
  */
 public record Protection(double muSquared, List<String> limits) {
 
   /**
-   * @param all the runs of the log; asked only for a run with noise that continues another one
+   * @param all the runs of the log; asked only for a run with differential privacy that continues
+   *     another one
    */
   public static Protection of(RunDefinition run, Supplier<List<RunDefinition>> all) {
     if (!run.hasDifferentialPrivacy()) {
@@ -60,24 +61,24 @@ public record Protection(double muSquared, List<String> limits) {
     return new Protection(muSquared, limits);
   }
 
-  /** Sentences about a run; none if it has no noise. */
+  /** Sentences about a run; none if it has no differential privacy. */
   public List<String> promise() {
-    return lines("Single records are protected (epsilon %s, delta 1e-5): who");
+    return lines("Single records are protected (epsilon %s, delta 1e-5).");
   }
 
   /** Sentences about its model. */
   public List<String> ofModel() {
     return lines(
         "Trained with differential privacy for single records: epsilon %s, delta 1e-5, one honest"
-            + " keeper assumed. Who");
+            + " keeper assumed.");
   }
 
   private List<String> lines(String start) {
     String first =
         start.formatted(RecordPrivacy.epsilonText(muSquared))
-            + " knows everything except whether one record was used, guesses right in at most "
+            + " Was a record used? An attacker who knows all other data guesses right at most "
             + (int) Math.ceil(100 * RecordPrivacy.rightGuesses(muSquared))
-            + " of 100 cases. Chance is 50.";
+            + " % of the time. Chance is 50 %.";
     return muSquared == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
   }
 }

@@ -451,7 +451,7 @@ public final class RunView implements AutoCloseable {
     return protection;
   }
 
-  /** How much of the run's own budget its sums have used; empty without noise. */
+  /** How much of the run's own budget its sums have used; empty without differential privacy. */
   public Optional<String> spent() {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();

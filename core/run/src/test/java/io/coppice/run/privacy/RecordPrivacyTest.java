@@ -218,13 +218,13 @@ class RecordPrivacyTest {
     assertThat(String.join(" ", Protection.of(third, () -> List.of(first, second)).ofModel()))
         .contains(
             "epsilon 12.3,",
-            "at most 89 of 100",
+            "at most 89 % of the time",
             "Records of t-1 are not protected.",
             "together: t-2, t-3.");
     assertThat(String.join(" ", Protection.of(third, List::of).promise()))
         .contains(
             "(epsilon 8, delta 1e-5)",
-            "at most 80 of 100",
+            "at most 80 % of the time",
             "Run t-2 came before, and is not counted");
   }
 }
