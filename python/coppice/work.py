@@ -82,8 +82,7 @@ class LocalWork:
         if not np.isfinite(trained.delta).all():
             raise Refused(
                 f"Round {number + 1} of run {self.run.id}: the training diverged. Look for missing values in your"
-                " data. If there"
-                " are none, a lower training.learning-rate may help.", "DATA")
+                " data. If there are none, a lower training.learning-rate may help.", "DATA")
         delta = trained.delta
         if training.get("weightDecay") and not self.run.has_noise:
             delta = delta - decay(self.run.definition, number, asked.start.parameters)

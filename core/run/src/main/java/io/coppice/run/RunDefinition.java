@@ -69,7 +69,7 @@ public record RunDefinition(
   private static final long ENVELOPE_BYTES = 64 << 10;
 
   /** The policy under which the mask never changes. */
-  public static final String CONVENTIONAL = "none";
+  public static final String NO_PRUNING = "none";
 
   /**
    * Reads a definition.
@@ -371,7 +371,7 @@ public record RunDefinition(
     if (schedule != null) {
       return new DecisionRounds(schedule.getFirst(), schedule.getEvery(), schedule.getLast());
     }
-    return isConventional()
+    return prunesNothing()
         ? DecisionRounds.NONE
         : ReconfigurationSchedule.adaptive(
             definition.getEvaluation().getEvery(),
@@ -385,7 +385,7 @@ public record RunDefinition(
     if (schedule != null) {
       return schedule.getUpload();
     }
-    return isConventional() ? DecisionUpload.NOTHING : DecisionUpload.IMPORTANCE;
+    return prunesNothing() ? DecisionUpload.NOTHING : DecisionUpload.IMPORTANCE;
   }
 
   /** Whether a mask is published after a round, by the policy or by initial pruning. */
@@ -408,8 +408,8 @@ public record RunDefinition(
     return upload() != DecisionUpload.NOTHING && decisions().contains(round);
   }
 
-  private boolean isConventional() {
-    return definition.getPruning().getPolicy().equals(CONVENTIONAL);
+  private boolean prunesNothing() {
+    return definition.getPruning().getPolicy().equals(NO_PRUNING);
   }
 
   /** Whether an upload covers all rounds since the last upload, not just its own. */

@@ -152,9 +152,9 @@ class RunDefinitionTest {
     TrainingRun.Builder lastRound = TestRecords.definition(Regrow.ZERO);
     lastRound.getPruning().setImportance(ImportanceRounds.LAST_ROUND);
     assertThat(RunDefinition.of(lastRound.build(), 0).accumulatesImportance()).isFalse();
-    TrainingRun.Builder conventional = TestRecords.definition(Regrow.ZERO);
-    conventional.getPruning().setPolicy(RunDefinition.CONVENTIONAL);
-    assertThat(RunDefinition.of(conventional.build(), 0).accumulatesImportance()).isFalse();
+    TrainingRun.Builder unpruned = TestRecords.definition(Regrow.ZERO);
+    unpruned.getPruning().setPolicy(RunDefinition.NO_PRUNING);
+    assertThat(RunDefinition.of(unpruned.build(), 0).accumulatesImportance()).isFalse();
   }
 
   @Test

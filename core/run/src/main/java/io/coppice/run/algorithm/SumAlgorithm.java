@@ -78,7 +78,7 @@ public abstract class SumAlgorithm implements Algorithm {
   public List<Choice> defaults() {
     return List.of(
         new Choice("model.network", "none", "nothing is trained"),
-        new Choice("pruning.policy", RunDefinition.CONVENTIONAL, "nothing is pruned"),
+        new Choice("pruning.policy", RunDefinition.NO_PRUNING, "nothing is pruned"),
         new Choice("evaluation.mode", "central", "agents evaluate nothing"),
         new Choice("encoding.delta", "int64", "sums are exact"),
         new Choice("encoding.aggregate", "int64", "sums are exact"));
@@ -134,7 +134,7 @@ public abstract class SumAlgorithm implements Algorithm {
     boolean prunes =
         run.firstRound() < 0
             || IntStream.range(0, rounds).anyMatch(run::newMaskAfter)
-            || !definition.getPruning().getPolicy().equals(RunDefinition.CONVENTIONAL)
+            || !definition.getPruning().getPolicy().equals(RunDefinition.NO_PRUNING)
             || definition.getStart() != null
             || run.fleetQuantile().isPresent();
     boolean trains =

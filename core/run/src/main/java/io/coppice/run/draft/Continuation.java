@@ -175,7 +175,7 @@ public final class Continuation {
   /** Other policies than units would prune further in every run, so their masks stay fixed. */
   private static String policy(RunDraft draft, TrainingRun earlier) {
     boolean cuts = draft.text(COST).isPresent() || isCut(earlier);
-    String usual = cuts ? UnitPruning.NAME : RunDefinition.CONVENTIONAL;
+    String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
     return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
   }
 

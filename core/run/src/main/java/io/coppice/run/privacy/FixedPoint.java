@@ -23,7 +23,10 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
   private static final long UPLOAD_LIMIT = 1L << 62;
   private static final long DELTA_LIMIT = 1L << 30;
 
-  /** With noise, an agent's numbers stay below 2^24. So a float holds them without rounding. */
+  /**
+   * With differential privacy, an agent's numbers stay below 2^24. So a float holds them without
+   * rounding.
+   */
   private static final int EXACT_SHARES = 64;
 
   /** Exact sums have whole numbers already. */

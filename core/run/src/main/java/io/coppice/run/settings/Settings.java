@@ -54,7 +54,7 @@ public final class Settings {
   /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
   private static final double USUAL_RANGE = 16;
 
-  /** With noise, an update is a sum over all records. */
+  /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
   public static final String ALGORITHM = "algorithm";

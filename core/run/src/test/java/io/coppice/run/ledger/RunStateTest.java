@@ -559,7 +559,7 @@ class RunStateTest {
             .setRounds(2)
             .setParticipation(new Participation(2, 2, DEADLINE.toEpochMilli(), null))
             .setSignatures(SignatureRule.OPTIONAL);
-    definition.getPruning().setPolicy(RunDefinition.CONVENTIONAL);
+    definition.getPruning().setPolicy(RunDefinition.NO_PRUNING);
     return definition;
   }
 

@@ -12,7 +12,10 @@ import io.coppice.run.privacy.RecordPrivacy;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The update of a run with noise. It has nothing but the sum that the noise protects. */
+/**
+ * The update of a run with differential privacy. It has nothing but the sum that the noise
+ * protects.
+ */
 final class RecordWork {
 
   private static final Logger LOG = LoggerFactory.getLogger(RecordWork.class);

@@ -3,11 +3,11 @@ package io.coppice.run.policy;
 import io.coppice.run.RunDefinition;
 
 /** Federated averaging (FedAvg): the mask never changes. */
-public final class Conventional extends UndecidedPolicy {
+public final class NoPruning extends UndecidedPolicy {
 
   @Override
   public String name() {
-    return RunDefinition.CONVENTIONAL;
+    return RunDefinition.NO_PRUNING;
   }
 
   @Override
