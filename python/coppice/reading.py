@@ -18,6 +18,7 @@ from coppice.refused import Refused
 from coppice.relay import START, Log, Relay
 from coppice.run import no_model, read_run
 from coppice.trainer import figures
+from coppice.work import distorting_weights
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -114,6 +115,18 @@ class OpenedRun:
             {**{name: evaluated[name] for name in ("round", "evaluator", "samples", "loss", "density")},
              **figures(evaluated["accuracy"], evaluated.get("answers"))}
             for evaluated in self.events("metrics", "RoundEvaluated")])
+
+    def probabilities(self, logits: "torch.Tensor") -> "torch.Tensor":
+        """The probability of each class, [samples, classes], corrected for the run's class weights.
+
+        logits -- of its model before the softmax, [samples, classes]; or one per sample, before a sigmoid
+        """
+        import torch
+
+        logits = logits.reshape(len(logits), -1)
+        if logits.shape[1] == 1:
+            logits = torch.cat([torch.zeros_like(logits), logits], 1)
+        return (logits - logits.new_tensor(distorting_weights(self.definition) or [1]).log()).softmax(1)
 
     def load(self, model: "torch.nn.Module", after: int | None = None) -> "dict[str, torch.Tensor]":
         """Gives a network the newest weights of the run, or those after a round. Returns its state_dict.

@@ -22,6 +22,7 @@ from coppice.rules import run_faults, trainer_faults
 from coppice.run import Run
 from coppice.sets import Keys, Sets
 from coppice.trainer import Trainer
+from coppice.work import distorting_weights
 
 LEAST_PARTNERS = 3
 LOOK_EVERY = 2  # seconds between looks at runs, partners and answers
@@ -263,6 +264,10 @@ class TakingPart:
         is_first = not self.result or (finished["finishedAt"], run.id) < self.result[:2]  # the same for all partners
         if agent.work and is_first and self.wanted in (None, run.id):
             self.result = Result(finished["finishedAt"], run.id, agent.work.trainer, fold.snapshot().active())
+            if distorting_weights(run.definition):
+                print(
+                    f"The model of run {run.id} favours rare classes. For true probabilities, use"
+                    f" coppice.open({str(self.partner.directory)!r}, {run.id!r}).probabilities(logits).", flush=True)
 
     def _note_failure(self, agent: Agent) -> None:
         if self.wanted in (None, agent.run.id):

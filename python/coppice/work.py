@@ -38,6 +38,11 @@ def class_weights(run: Record) -> list[float] | None:
     return weights
 
 
+def distorting_weights(run: Record) -> list[float] | None:
+    """The factors on the model's odds. With noise, clipping has already undone most of the class weights."""
+    return None if (run.get("privacy") or {}).get("epsilon") else class_weights(run)
+
+
 def decay(run: Record, number: int, parameters: Floats) -> Floats:
     """What weight decay takes from each parameter in a round. Biases and normalisations do not decay."""
     training = run["training"]
@@ -84,7 +89,7 @@ class LocalWork:
                 f"Round {number + 1} of run {self.run.id}: the training diverged. Look for missing values in your"
                 " data. If there are none, a lower training.learning-rate may help.", "DATA")
         delta = trained.delta
-        if training.get("weightDecay") and not self.run.has_noise:
+        if training.get("weightDecay") and not self.run.has_differential_privacy:
             delta = delta - decay(self.run.definition, number, asked.start.parameters)
         vectors = {
             "DELTA": delta[asked.start.mask],

@@ -83,3 +83,10 @@ def test_finished_run_may_have_no_model(rounds: int, lost: list[str], sentence: 
 
     with pytest.raises(coppice.Refused, match=sentence):
         OpenedRun(Finished(), Written.definition).load(torch.nn.Linear(1, 1, bias=False))
+
+
+@pytest.mark.parametrize("logits", [[[2.0, 2.0]], [0.0]])
+def test_probabilities_undo_class_weights(logits: list[object]) -> None:
+    """The rare class counts three times, so even odds are one to three."""
+    run = OpenedRun(Written(), {"runId": "a", "training": {"classWeights": True}, "data": {"shares": [0.9, 0.1]}})
+    assert run.probabilities(torch.tensor(logits))[0].tolist() == pytest.approx([0.75, 0.25])

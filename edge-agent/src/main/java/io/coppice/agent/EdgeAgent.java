@@ -582,7 +582,7 @@ public final class EdgeAgent extends Supervised.Work {
 
   private void evaluate(FoldedRound round) {
     if (evaluator == null) {
-      evaluator = new Evaluator(run.architecture(), run.loss());
+      evaluator = new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets());
     }
     long start = System.nanoTime();
     Evaluation found =

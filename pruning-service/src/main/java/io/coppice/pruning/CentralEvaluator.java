@@ -77,7 +77,8 @@ final class CentralEvaluator extends RunWorker {
       }
       throw e;
     }
-    try (Evaluator open = new Evaluator(run.architecture(), run.loss())) {
+    try (Evaluator open =
+        new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets())) {
       evaluator = open;
       super.work();
     }

@@ -272,6 +272,18 @@ public record RunDefinition(
   }
 
   /**
+   * What to subtract from each class's logit before it is a probability; empty without class
+   * weights. Also empty with noise, where clipping has already undone most of the weights.
+   */
+  public List<Double> logitOffsets() {
+    return definition.getTraining().getClassWeights()
+            && !hasDifferentialPrivacy()
+            && definition.getData().getShares().size() == definition.getArchitecture().getClasses()
+        ? loss().offsets(classWeights(), definition.getData().getShares())
+        : List.of();
+  }
+
+  /**
    * Converts data to the inputs and classes of the run's network, with the weights of the classes.
    *
    * @throws DataFormatException if the data does not fit; the message says what the run expects

@@ -27,6 +27,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -100,7 +101,8 @@ class ImportedNetworkTest {
             run.dataSpec(),
             model.mask(),
             model.parameters(),
-            ""),
+            "",
+            List.of()),
         "1.2.3",
         file);
     OnnxNetwork pruned = OnnxNetwork.read(file);

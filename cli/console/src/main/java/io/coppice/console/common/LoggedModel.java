@@ -58,7 +58,8 @@ public final class LoggedModel {
         run.dataSpec(),
         model.mask(),
         model.parameters(),
-        String.join(" ", Protection.of(run, open.log()::runs).ofModel()));
+        String.join(" ", Protection.of(run, open.log()::runs).ofModel()),
+        run.logitOffsets());
   }
 
   private static void checkRound(RunDefinition run, int round) {
@@ -95,6 +96,11 @@ public final class LoggedModel {
             Figures.decimals(model.mask().density(), 4),
             Figures.count(model.mask().activeParameters()),
             Figures.count(model.parameters().length))
+        + (model.offsets().isEmpty()
+            ? ""
+            : String.format(
+                "%nIt has class weights, so it predicts a rare class even if that is not the likeliest."
+                    + "%nProbabilities are corrected for that. In ONNX, the prediction is predicted_class."))
         + (broken == 0
             ? ""
             : String.format(

@@ -59,8 +59,8 @@ public record Prediction(TrainedModel model, Dataset data, BitSet leftOut, Print
     List<LayerChoice> choices = List.of();
     TrainedModel compact = CompactModel.of(model);
     for (int batch : batches) {
-      try (Predictor dense = predictor(model, batch, KernelPolicy.DENSE);
-          Predictor pruned = predictor(compact, batch, KernelPolicy.USUAL)) {
+      try (Predictor dense = model.predictor(batch, KernelPolicy.DENSE);
+          Predictor pruned = compact.predictor(batch, KernelPolicy.USUAL)) {
         choices = pruned.choices();
         comparisons.add(compare(dense, pruned));
       }
@@ -115,11 +115,6 @@ public record Prediction(TrainedModel model, Dataset data, BitSet leftOut, Print
           "--batch %d needs %s for activations; the maximum is %s.",
           batch, Figures.bytes(bytes), Figures.bytes(MOST_ACTIVATION_BYTES));
     }
-  }
-
-  private static Predictor predictor(TrainedModel model, int batch, KernelPolicy policy) {
-    return new Predictor(
-        model.architecture(), model.loss(), model.parameters(), model.mask(), batch, policy);
   }
 
   private Comparison compare(Predictor dense, Predictor pruned) {

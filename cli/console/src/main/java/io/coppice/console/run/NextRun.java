@@ -171,7 +171,8 @@ final class NextRun {
   }
 
   private double score(Dataset data) {
-    try (Evaluator evaluator = new Evaluator(earlier.architecture(), earlier.loss())) {
+    try (Evaluator evaluator =
+        new Evaluator(earlier.architecture(), earlier.loss()).calibrated(earlier.logitOffsets())) {
       var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.fit(data));
       return result.metrics() instanceof NumberMetrics numbers
           ? numbers.r2().orElse(0)

@@ -110,7 +110,8 @@ class FramePredictionTest {
                 DataSpec.numbered(10),
                 full,
                 nothing,
-                ""),
+                "",
+                List.of()),
             new PrintWriter(out),
             Duration.ZERO)
         .run(source.toString(), Integer.MAX_VALUE, answers);

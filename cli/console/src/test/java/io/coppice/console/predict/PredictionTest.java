@@ -40,7 +40,8 @@ class PredictionTest {
             DataSpec.numbered(architecture.classes()),
             full,
             parameters,
-            ""),
+            "",
+            List.of()),
         data,
         leftOut,
         nowhere);

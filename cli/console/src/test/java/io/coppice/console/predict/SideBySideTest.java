@@ -159,7 +159,8 @@ class SideBySideTest {
             DataSpec.numbered(3),
             half,
             parameters,
-            "");
+            "",
+            List.of());
     return new Subject(
         model,
         model,

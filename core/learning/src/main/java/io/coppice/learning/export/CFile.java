@@ -71,6 +71,9 @@ public final class CFile {
       add(stack.layers().get(i), stack.input(i), stack.output(i));
     }
     model.data().target().ifPresent(t -> scale(stack.output(), _ -> t.deviation(), _ -> t.mean()));
+    int outputs = model.architecture().classes();
+    String offsets = model.offsets().isEmpty() ? NONE : reals(outputs, model.offsets()::get);
+    call("return cp_answer", values, "output", outputs, offsets);
     constantBytes +=
         model.data().classes().stream().mapToInt(c -> c.getBytes(UTF_8).length + 5).sum();
   }
@@ -99,7 +102,7 @@ public final class CFile {
     List<String> classes = model.data().classes();
     Shape in = model.architecture().stack().input();
     int outputs = model.architecture().classes();
-    call("return cp_answer", values, "output", outputs);
+
     return """
         /* Made by Coppice from run %s, after round %s. C99; needs no library and no heap.%s
          *
@@ -124,7 +127,10 @@ public final class CFile {
             String.join("\n *   ", inputs),
             classes.isEmpty()
                 ? "The output is the predicted number, in its unit."
-                : "The output has a logit for each class. The result is the index of the highest.",
+                : "The output has a logit for each class. The result is the index of the "
+                    + (model.offsets().isEmpty()
+                        ? "highest."
+                        : "predicted class,\n * which favours rare ones as the class weights did."),
             int8 ? "signed char" : "float",
             functions(),
             constants,

@@ -11,6 +11,7 @@ import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import io.coppice.learning.onnx.CalibrationGraph;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.PreparationGraph;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -26,6 +27,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Models as ONNX files: dense, with zeros for the pruned weights, in the format of ONNX 1.10.
@@ -40,6 +43,7 @@ public final class OnnxFile {
   private static final String ROUND = "coppice.round";
   private static final String MASK_VERSION = "coppice.maskVersion";
   private static final String NETWORK = "coppice.network";
+  private static final String OFFSETS = "coppice.logitOffsets";
   private static final String PRIVACY = "coppice.privacy";
 
   /** ONNX 1.10. Older runtimes read it, too. */
@@ -87,6 +91,7 @@ public final class OnnxFile {
             (key, value) ->
                 onnx.addMetadataProps(
                     StringStringEntryProto.newBuilder().setKey(key).setValue(value)));
+    CalibrationGraph.add(onnx, model.architecture(), model.offsets());
     if (!variants.contains(Variant.BARE)) {
       PreparationGraph.add(onnx, model.data(), model.architecture().width());
     }
@@ -135,7 +140,11 @@ public final class OnnxFile {
           data.target().map(t -> data.predicting(new Target(0, 1, t.unit()))).orElse(data),
           Mask.ofNonZero(read.layout(), parameters),
           parameters,
-          about.getOrDefault(PRIVACY, ""));
+          about.getOrDefault(PRIVACY, ""),
+          Stream.ofNullable(about.get(OFFSETS))
+              .flatMap(list -> Stream.of(list.split(",")))
+              .map(Double::valueOf)
+              .toList());
     } catch (IllegalArgumentException e) {
       throw new DataFormatException(e, file + " has invalid metadata: " + e.getMessage());
     }
@@ -204,6 +213,10 @@ public final class OnnxFile {
     metadata.put(NETWORK, model.architecture().network());
     metadata.put(OnnxNetwork.LOSS, model.loss().name());
     metadata.put(PreparationGraph.METADATA, model.data().toJson().toString());
+    if (!model.offsets().isEmpty()) {
+      metadata.put(
+          OFFSETS, model.offsets().stream().map(String::valueOf).collect(Collectors.joining(",")));
+    }
     if (!model.privacy().isEmpty()) {
       metadata.put(PRIVACY, model.privacy());
     }

@@ -48,8 +48,7 @@ public final class SavedModel implements AutoCloseable {
             ? PixelScaling.none(network.channels())
             : model.data().scaling();
     this.input = new ImageInput(network.stack().input(), model.data().imageFit(), scaling);
-    this.predictor =
-        new Predictor(network, model.loss(), model.parameters(), model.mask(), 1, policy);
+    this.predictor = model.predictor(1, policy);
   }
 
   /**

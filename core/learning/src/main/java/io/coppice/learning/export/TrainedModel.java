@@ -3,10 +3,13 @@ package io.coppice.learning.export;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import io.coppice.learning.training.Predictor;
+import java.util.List;
 
 /**
  * A trained model with everything that predictions need.
@@ -18,6 +21,8 @@ import io.coppice.learning.nn.Loss;
  * @param data how classes are numbered and features scaled
  * @param parameters all parameters, in layout order, pruned ones with any value; not copied
  * @param privacy sentences on how noise protects its training data; empty if it does not
+ * @param offsets by how much class weights have raised each logit; empty without them. They count
+ *     for the predicted class, but not for probabilities
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TrainedModel(
@@ -29,7 +34,8 @@ public record TrainedModel(
     DataSpec data,
     Mask mask,
     float[] parameters,
-    String privacy) {
+    String privacy,
+    List<Double> offsets) {
 
   /**
    * @throws IllegalArgumentException if mask or parameters belong to another architecture
@@ -42,12 +48,23 @@ public record TrainedModel(
         parameters.length,
         architecture.network(),
         layout.size());
+    offsets = List.copyOf(offsets);
+    checkArgument(
+        (offsets.isEmpty() || offsets.size() == architecture.classes())
+            && offsets.stream().allMatch(Double::isFinite),
+        "The offsets of logits are %s; each class needs a number.",
+        offsets);
   }
 
   /** The same model in another form. */
-  TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
+  public TrainedModel with(Architecture other, Mask otherMask, float[] otherParameters) {
     return new TrainedModel(
-        run, round, maskVersion, other, loss, data, otherMask, otherParameters, privacy);
+        run, round, maskVersion, other, loss, data, otherMask, otherParameters, privacy, offsets);
+  }
+
+  /** Computes the model, for batches of so many samples. */
+  public Predictor predictor(int batch, KernelPolicy policy) {
+    return new Predictor(architecture, loss, parameters, mask, batch, policy).calibrated(offsets);
   }
 
   public ParameterLayout layout() {

@@ -1,5 +1,9 @@
 package io.coppice.learning.nn;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
 /**
  * A training loss over the outputs of a network and what they should be: the number of a class, or
  * a scaled number.
@@ -57,6 +61,26 @@ public enum Loss {
       case SQUARED_ERROR ->
           throw new UnsupportedOperationException("A predicted number has no probability.");
     };
+  }
+
+  /**
+   * By how much training with class weights raises each logit (prior correction: King and Zeng,
+   * "Logistic Regression in Rare Events Data", 2001). For sigmoids of more than two classes, it is
+   * an approximation.
+   *
+   * @param weights of each class, above 0
+   * @param shares how frequent each class is
+   */
+  public List<Double> offsets(List<Double> weights, List<Double> shares) {
+    double all = shares.stream().mapToDouble(share -> share).sum();
+    double weighted =
+        IntStream.range(0, shares.size()).mapToDouble(c -> shares.get(c) * weights.get(c)).sum();
+    List<Double> offsets = new ArrayList<>();
+    for (int c = 0; c < weights.size(); c++) {
+      double ofOthers = (weighted - shares.get(c) * weights.get(c)) / (all - shares.get(c));
+      offsets.add(Math.log(weights.get(c) / (this == BCE_WITH_LOGITS ? ofOthers : 1)));
+    }
+    return offsets;
   }
 
   private double sample(float[] logits, int offset, int classes, float wanted) {

@@ -140,7 +140,7 @@ public final class OnnxNetwork {
             .collect(
                 Collectors.toMap(
                     StringStringEntryProto::getKey, StringStringEntryProto::getValue, (a, b) -> a));
-    ModelProto model = PreparationGraph.remove(file);
+    ModelProto model = PreparationGraph.remove(CalibrationGraph.remove(file));
     graph = Graph.of(model);
     GraphReader.Result result = GraphReader.read(graph);
     Value output = result.output();

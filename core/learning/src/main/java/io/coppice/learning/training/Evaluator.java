@@ -8,6 +8,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Loss;
+import java.util.List;
 import java.util.stream.IntStream;
 
 /** Measures answers and loss of a model under a mask. Not thread-safe. */
@@ -24,6 +25,7 @@ public final class Evaluator implements AutoCloseable {
   private final Architecture architecture;
   private final int batchSize;
   private final FittingNetwork fitting;
+  private List<Double> offsets = List.of();
 
   public Evaluator(Architecture architecture, Loss loss) {
     this(architecture, loss, MOST_SAMPLES);
@@ -38,6 +40,12 @@ public final class Evaluator implements AutoCloseable {
     int wanted = Math.ceilDiv(samples, SAMPLE_GROUP) * SAMPLE_GROUP;
     this.batchSize = Math.min(wanted, batchSize(stack));
     this.fitting = new FittingNetwork(architecture, loss, batchSize, KernelPolicy.USUAL, false);
+  }
+
+  /** Subtracts these {@link Loss#offsets} for the loss. Predicted classes stay as they are. */
+  public Evaluator calibrated(List<Double> byClass) {
+    offsets = byClass;
+    return this;
   }
 
   /** Samples per batch such that its activations stay within the bound, at least 1. */
@@ -72,6 +80,7 @@ public final class Evaluator implements AutoCloseable {
     for (int from = 0; from < all.length; from += batchSize) {
       batch.infer(data, all, from, Math.min(batchSize, all.length - from));
       batch.addTo(sheet);
+      batch.calibrate(offsets);
       lossSum += batch.lossSum();
     }
     return new Evaluation(sheet.metrics(), lossSum / all.length, all.length);

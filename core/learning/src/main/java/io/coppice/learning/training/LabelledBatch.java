@@ -7,6 +7,7 @@ import io.coppice.learning.engine.Network;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.nn.Shape;
+import java.util.List;
 
 /** One batch of samples with its targets, outputs and loss. The buffers are reused. */
 final class LabelledBatch {
@@ -112,6 +113,17 @@ final class LabelledBatch {
       logitGradient[i] *= weights[i / classes];
     }
     return logitGradient;
+  }
+
+  /** Undoes class weights in the logits that were computed. */
+  void calibrate(List<Double> offsets) {
+    subtract(offsets, logits);
+  }
+
+  static void subtract(List<Double> offsets, float[] logits) {
+    for (int i = 0; i < logits.length && !offsets.isEmpty(); i++) {
+      logits[i] -= offsets.get(i % offsets.size()).floatValue();
+    }
   }
 
   /** The loss summed over the images. */

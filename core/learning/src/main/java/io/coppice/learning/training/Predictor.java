@@ -8,6 +8,7 @@ import io.coppice.learning.engine.Network;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 
@@ -23,6 +24,7 @@ public final class Predictor implements AutoCloseable {
   private final float[] images;
   private final float[] logits;
   private int samples;
+  private List<Double> offsets = List.of();
 
   /**
    * @param loss what the model was trained with, which also turns its logits into probabilities
@@ -49,6 +51,12 @@ public final class Predictor implements AutoCloseable {
       network.close();
       throw e;
     }
+  }
+
+  /** Subtracts these {@link Loss#offsets} for probabilities. Predicted classes stay as they are. */
+  public Predictor calibrated(List<Double> byClass) {
+    offsets = byClass;
+    return this;
   }
 
   /** Images of a batch. */
@@ -123,7 +131,9 @@ public final class Predictor implements AutoCloseable {
 
   /** The probability of a class ({@link Loss#probability}), in [0, 1]. */
   public double probability(int sample, int label) {
-    return loss.probability(logits, at(sample), architecture.classes(), label);
+    float[] own = Arrays.copyOfRange(logits, at(sample), at(sample) + classes());
+    LabelledBatch.subtract(offsets, own);
+    return loss.probability(own, 0, own.length, label);
   }
 
   private int at(int sample) {

@@ -144,6 +144,13 @@ class CFileTest {
         new float[] {0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1, 1, -1, 2, 0, 0.5f});
   }
 
+  @ParameterizedTest
+  @ValueSource(doubles = {-20, 20})
+  void classWeightsCountForTheAnswerButNotForTheLogits(double offset) throws Exception {
+    TrainedModel model = TestModels.of(new Architecture("logistic", 4, 1, 1, 2), 3);
+    compare(TestModels.weighted(model, model.loss(), List.of(1.0, offset)), false);
+  }
+
   @Test
   void computesRamps() throws Exception {
     Ramps ramps = new Ramps(List.of(20.0, 40.0, 80.0), List.of(0.75, 0.25), 0.5, true);
@@ -212,7 +219,7 @@ class CFileTest {
   private static TrainedModel with(DataSpec data, Architecture architecture) {
     TrainedModel m = TestModels.of(architecture, 5);
     return new TrainedModel(
-        "run", 1, 1, architecture, m.loss(), data, m.mask(), m.parameters(), "");
+        "run", 1, 1, architecture, m.loss(), data, m.mask(), m.parameters(), "", List.of());
   }
 
   private void compare(TrainedModel model, boolean int8) throws Exception {
@@ -255,7 +262,9 @@ class CFileTest {
           .hasSize(1 + outputs)
           .startsWith(classes.isEmpty() ? "a number" : classes.get(engine.predicted(0)));
       for (int o = 0; o < outputs; o++) {
-        float logit = engine.logit(0, o);
+        float logit =
+            engine.logit(0, o)
+                - (model.offsets().isEmpty() ? 0 : model.offsets().get(o).floatValue());
         double expected = model.data().target().map(t -> t.number(logit)).orElse((double) logit);
         assertThat((double) Float.intBitsToFloat(Integer.parseUnsignedInt(lines.get(1 + o), 16)))
             .isCloseTo(expected, within(2e-5 * (1 + Math.abs(expected))));

@@ -89,7 +89,8 @@ class CompactModelTest {
             DataSpec.numbered(architecture.classes()),
             mask,
             parameters,
-            "");
+            "",
+            List.of());
     TrainedModel compact = CompactModel.of(model);
 
     float[] expected = logits(model);
@@ -128,7 +129,8 @@ class CompactModelTest {
 
   private static TrainedModel with(
       float[] parameters, Architecture network, TrainedModel model, Mask mask) {
-    return new TrainedModel("run", 1, 1, network, model.loss(), model.data(), mask, parameters, "");
+    return new TrainedModel(
+        "run", 1, 1, network, model.loss(), model.data(), mask, parameters, "", List.of());
   }
 
   /** Prunes all weights that make one unit of every group. Only its bias is left. */
@@ -169,7 +171,8 @@ class CompactModelTest {
             DataSpec.numbered(10),
             mask,
             parameters,
-            "");
+            "",
+            List.of());
     TrainedModel compact = CompactModel.of(model);
     assertThat(distance(logits(compact), logits(model))).isLessThan(1e-5);
     assertThat(compact.layout().tensors())

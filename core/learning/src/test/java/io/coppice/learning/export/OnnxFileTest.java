@@ -34,6 +34,7 @@ import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
 import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto;
+import io.coppice.learning.training.Predictor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -322,7 +323,8 @@ class OnnxFileTest {
             data,
             plain.mask(),
             plain.parameters(),
-            "");
+            "",
+            List.of());
     Path file = write(model);
     float[] logits = new float[2 * inputs.size()];
     try (Network network =
@@ -341,6 +343,56 @@ class OnnxFileTest {
     }
     assertThat(OnnxNetwork.preparation(file)).contains(data);
     assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(zeroed(model));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', 3", "Softmax, 3", "LogSoftmax, 3", "Sigmoid, 3", "Sigmoid, 1", "Identity, 1"})
+  void givesTheProbabilitiesAndClassesOfPredict(String ending, int outputs) throws Exception {
+    Architecture network = new Architecture("logistic", 4, 1, 1, outputs);
+    Loss loss = Loss.SOFTMAX_CROSS_ENTROPY;
+    if (!ending.isEmpty()) {
+      Path own = write(TestModels.of(network, 3));
+      ModelProto.Builder onnx = ModelProto.parseFrom(Files.readAllBytes(own)).toBuilder();
+      onnx.getGraphBuilder()
+          .addNodeBuilder()
+          .setOpType(ending)
+          .addInput(onnx.getGraph().getOutput(0).getName())
+          .addOutput("y");
+      onnx.getGraphBuilder().getOutputBuilder(0).setName("y");
+      OnnxNetwork read = OnnxNetwork.read(Files.write(own, onnx.build().toByteArray()));
+      network = read.architecture();
+      loss = read.loss(loss);
+    }
+    List<Double> offsets = List.of(-1.0, 2.0, 0.5).subList(0, network.classes());
+    TrainedModel model = TestModels.weighted(TestModels.of(network, 3), loss, offsets);
+    Path file = write(model);
+
+    assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(zeroed(model));
+    assertThat(OnnxFile.read(file).offsets()).isEqualTo(offsets);
+    try (OrtSession session = RUNTIME.createSession(file.toString());
+        Predictor ours = OnnxFile.read(file).predictor(1, KernelPolicy.USUAL)) {
+      for (int i = -10; i <= 10; i++) {
+        float[] sample = {i / 5f, -i / 7f, i % 3, i % 2};
+        ours.read(sample);
+        ours.compute();
+        try (OnnxTensor tensor =
+                OnnxTensor.createTensor(
+                    RUNTIME, FloatBuffer.wrap(sample), new long[] {1, 4, 1, 1});
+            OrtSession.Result result = session.run(Map.of("images", tensor))) {
+          float[] y = ((float[][]) result.get(0).getValue())[0];
+          double last =
+              switch (ending) {
+                case "" -> loss.probability(y, 0, 3, 2);
+                case "Identity" -> 1 / (1 + Math.exp(-y[0]));
+                case "LogSoftmax" -> Math.exp(y[2]);
+                default -> y[outputs - 1];
+              };
+          assertThat(last).isCloseTo(ours.probability(0, ours.classes() - 1), within(1e-4));
+          assertThat(((long[][]) result.get("predicted_class").orElseThrow().getValue())[0])
+              .containsExactly(ours.predicted(0));
+        }
+      }
+    }
   }
 
   private static float[] zeroed(TrainedModel model) {
@@ -407,7 +459,8 @@ class OnnxFileTest {
             data,
             plain.mask(),
             plain.parameters(),
-            "");
+            "",
+            List.of());
     FloatBuffer sample = FloatBuffer.wrap(new float[] {1, -2, 0.5f});
     try (OrtSession session = RUNTIME.createSession(write(model).toString());
         OnnxTensor tensor = OnnxTensor.createTensor(RUNTIME, sample, new long[] {1, 3, 1, 1});

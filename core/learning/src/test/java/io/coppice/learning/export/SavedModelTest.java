@@ -53,7 +53,8 @@ class SavedModelTest {
         data,
         RandomMask.of(COLOURED.layout(), 0.3, 5),
         InitialParameters.of(COLOURED, 4),
-        "");
+        "",
+        List.of());
   }
 
   @BeforeEach

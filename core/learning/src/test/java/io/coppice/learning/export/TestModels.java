@@ -29,7 +29,13 @@ final class TestModels {
         DataSpec.numbered(architecture.classes()),
         mask,
         parameters(stack.layout(), mask, seed),
-        "");
+        "",
+        List.of());
+  }
+
+  static TrainedModel weighted(TrainedModel m, Loss loss, List<Double> offsets) {
+    return new TrainedModel(
+        "run", 1, 1, m.architecture(), loss, m.data(), m.mask(), m.parameters(), "", offsets);
   }
 
   /** Keeps a different share of the weights in each layer, from a tenth to nine tenths. */

@@ -333,7 +333,8 @@ class RunDraftTest {
             DataSpec.numbered(network.classes()),
             mask,
             parameters,
-            ""),
+            "",
+            List.of()),
         "1",
         file);
 

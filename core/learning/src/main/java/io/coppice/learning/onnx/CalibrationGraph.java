@@ -1,0 +1,123 @@
+package io.coppice.learning.onnx;
+
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.onnx.proto.NodeProto;
+import io.coppice.learning.onnx.proto.TensorProto.DataType;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * The last part of an ONNX graph that was trained with class weights. It corrects the output, so
+ * that probabilities are true, and adds a second one with the class that the weights favour. An
+ * import removes it again, so training continues from the weights as they were.
+ */
+public final class CalibrationGraph {
+
+  private static final String PREFIX = "calibrate/";
+  private static final String WEIGHTED = PREFIX + "weighted";
+
+  private final GraphProto.Builder graph;
+
+  private CalibrationGraph(GraphProto.Builder graph) {
+    this.graph = graph;
+  }
+
+  /**
+   * Adds it to a model of this network.
+   *
+   * @param offsets of each class's logit; without any, the model stays as it is
+   */
+  public static void add(ModelProto.Builder model, Architecture network, List<Double> offsets) {
+    if (offsets.isEmpty()) {
+      return;
+    }
+    Optional<OnnxNetwork> own = Optional.ofNullable(network.onnx()).map(OnnxNetwork::of);
+    boolean isBinary = own.filter(OnnxNetwork::isBinary).isPresent();
+    new CalibrationGraph(model.getGraphBuilder())
+        .add(
+            own.map(OnnxNetwork::ending).orElse(Ending.NONE),
+            isBinary ? List.of(offsets.getLast() - offsets.getFirst()) : offsets);
+  }
+
+  private void add(Ending ending, List<Double> offsets) {
+    String output = graph.getOutput(0).getName();
+    rename(graph, output, WEIGHTED);
+    graph.addInitializer(Protos.vector(PREFIX + "rows", List.of(-1L, (long) offsets.size())));
+    String rows = node("Reshape", WEIGHTED, PREFIX + "rows");
+    String logits =
+        switch (ending) {
+          case NONE, LOG_SOFTMAX -> rows;
+          case SOFTMAX -> node("Log", rows);
+          // Runtimes approximate the sigmoid, so it may be slightly outside [0, 1].
+          case SIGMOID ->
+              node(
+                  "Log", node("Abs", node("Div", rows, node("Sub", constant(List.of(1.0)), rows))));
+        };
+    String moved = node("Sub", logits, constant(offsets));
+    String result =
+        switch (ending) {
+          case NONE -> moved;
+          case SOFTMAX -> node("Softmax", moved);
+          case LOG_SOFTMAX -> node("LogSoftmax", moved);
+          case SIGMOID -> node("Sigmoid", moved);
+        };
+    rename(graph, node("Reshape", result, node("Shape", WEIGHTED)), output);
+    if (offsets.size() == 1) {
+      node("Cast", node("Greater", logits, constant(List.of(0.0))));
+      last().addAttribute(Protos.integer("to", DataType.INT64_VALUE));
+    } else {
+      node("ArgMax", logits);
+      last().addAttribute(Protos.integer("axis", 1));
+    }
+    last().setOutput(0, "predicted_class");
+    graph.addOutput(Protos.batch(last().getOutput(0), DataType.INT64_VALUE, List.of(1)));
+  }
+
+  private String node(String type, String... inputs) {
+    String name = PREFIX + type + graph.getNodeCount();
+    graph
+        .addNodeBuilder()
+        .setOpType(type)
+        .setName(name)
+        .addAllInput(List.of(inputs))
+        .addOutput(name);
+    return name;
+  }
+
+  private NodeProto.Builder last() {
+    return graph.getNodeBuilderList().getLast();
+  }
+
+  private String constant(List<Double> numbers) {
+    String name = PREFIX + graph.getInitializerCount();
+    float[] values = new float[numbers.size()];
+    IntStream.range(0, values.length).forEach(i -> values[i] = numbers.get(i).floatValue());
+    graph.addInitializer(Protos.tensor(name, List.of(values.length), values, 0, values.length));
+    return name;
+  }
+
+  private static void rename(GraphProto.Builder graph, String output, String to) {
+    graph.getNodeBuilderList().stream()
+        .filter(node -> node.getOutputList().indexOf(output) == 0)
+        .forEach(node -> node.setOutput(0, to));
+  }
+
+  /** Models from elsewhere stay as they are. */
+  static ModelProto remove(ModelProto model) {
+    GraphProto graph = model.getGraph();
+    if (graph.getOutputCount() != 2
+        || graph.getNodeList().stream()
+            .noneMatch(node -> node.getOutputList().contains(WEIGHTED))) {
+      return model;
+    }
+    GraphProto.Builder network = graph.toBuilder().clearNode().removeOutput(1);
+    graph.getNodeList().stream()
+        .filter(node -> !node.getName().startsWith(PREFIX))
+        .forEach(network::addNode);
+    rename(network, WEIGHTED, graph.getOutput(0).getName());
+    return model.toBuilder().setGraph(network).build();
+  }
+}
