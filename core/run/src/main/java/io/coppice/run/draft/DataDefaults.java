@@ -224,7 +224,7 @@ public final class DataDefaults {
             rounds(data, rows),
             new Choice("pruning.initial", "false", "the network is small"));
     return areRows(data)
-        ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows))).toList()
+        ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows, data.classes()))).toList()
         : choices;
   }
 
@@ -233,9 +233,13 @@ public final class DataDefaults {
     return !data.features().isEmpty() && data.width() == 1;
   }
 
-  /** A Gaussian prior on the weights counts less with each row. */
-  private static Choice weightDecay(int rows) {
-    double decay = Moments.rounded(Math.min(0.05, 15.0 / rows), 2);
+  /**
+   * A Gaussian prior on the weights counts less with each row. With many classes, each has a weak
+   * gradient, which the same decay would erase.
+   */
+  private static Choice weightDecay(int rows, int classes) {
+    double ofClass = 2.0 / Math.max(2, classes);
+    double decay = Moments.rounded(Math.min(0.03, 15.0 / rows) * ofClass * ofClass, 2);
     return new Choice(DECAY, Notation.plain(decay), String.format("%,d rows in all", rows));
   }
 

@@ -35,7 +35,7 @@ class DataDefaultsTest {
   @ParameterizedTest
   @CsvSource({
     // rows, of an agent, agents, batch, local steps, rounds, weight decay
-    "   120,     32,  3,  10, 20, 30, 0.05",
+    "   120,     32,  3,  10, 20, 30, 0.03",
     "   900,    240,  3,  20, 20, 30, 0.017",
     "  1797,    143, 10,  20, 20, 50, 0.0083",
     " 48000,   3840, 10,  50, 50, 50, 0.00031",

@@ -141,6 +141,14 @@ class TableTrainingTest {
   }
 
   @Test
+  void weightDecayDoesNotEraseManyClasses() throws IOException {
+    Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
+    RunDefinition run = define(data, new RunDraft().set("rounds=60"));
+
+    assertThat(test(run, train(run, data), data).accuracy()).isGreaterThan(0.9);
+  }
+
+  @Test
   void onlyWeightsDecayAndAtMostByATenth() throws IOException {
     RunDraft draft = new RunDraft().set("model.network=logistic").set("training.weight-decay=1");
     RunDefinition run = define(table(20, i -> i + ".5," + i % 2), draft);
