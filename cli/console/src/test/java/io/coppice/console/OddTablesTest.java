@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
@@ -18,6 +19,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntFunction;
+import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -134,5 +136,84 @@ class OddTablesTest {
     LocalData data = demo("by:region", secure);
     assertThatThrownBy(() -> data.share(define(data, secure)))
         .hasMessageContaining("d (2 samples)");
+  }
+
+  private void patients(IntToDoubleFunction factor) throws IOException {
+    write(
+        "train.csv",
+        "crp,creatinine,label",
+        200,
+        i -> value() + "," + value() * factor.applyAsDouble(i) + "," + i % 2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(doubles = {10, -1e4, 1e9})
+  void aWildValueIsNamedAndSetsNoScale(double factor) throws IOException {
+    patients(i -> i == 70 ? factor : 1);
+    write(
+        "test.csv",
+        "crp,creatinine,label",
+        50,
+        i -> value() + "," + (i == 3 ? factor : value()) + "," + i % 2);
+    assertThat(check())
+        .contains("creatinine (train.csv:72)", "creatinine (test.csv:5)")
+        .doesNotContain(" unit");
+    var column = (Feature.Number) Datasets.open(directory, Split.TRAIN).spec().columns().getLast();
+    assertThat(column.deviation()).isBetween(0.15, 0.25);
+  }
+
+  @Test
+  void theOnlyDoseIsInNoDefinition() throws IOException {
+    write("a.csv", "age,dose,label", 200, i -> value() + "," + (i == 9 ? 85 : 0) + "," + i % 2);
+    assertThat(Datasets.open(directory, Split.TRAIN).spec().columns())
+        .extracting(Feature::name)
+        .containsExactly("age");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"88, 120, larger", "2.54, 60, larger", "0.001, 185, smaller"})
+  void aSecondUnitIsNamedWhereItBegins(double factor, int from, String direction)
+      throws IOException {
+    patients(i -> i < from ? 1 : factor);
+    assertThat(check())
+        .contains(
+            "creatinine seems to have two units: from train.csv:" + (from + 2) + " on", direction)
+        .doesNotContain("crp seems");
+  }
+
+  @Test
+  void mixedUnitsAreNamedButTrendsAndClassesAreNoUnits() throws IOException {
+    patients(i -> i % 5 == 4 ? 18 : 1);
+    assertThat(check()).contains("two units: 40 values", "(train.csv:6, train.csv:11");
+    patients(i -> Math.exp(i / 40.0));
+    assertThat(check()).doesNotContain("two units");
+    patients(i -> i % 2 == 0 ? 1 : 88);
+    assertThat(check()).doesNotContain("two units");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "survival_days, event, event, survival_days",
+    "time, DEATH_EVENT, DEATH_EVENT, time",
+    "OS_MONTHS, label, label, OS_MONTHS",
+    "futime, status, futime, status",
+    "duration, risk, risk,",
+    "futime, marital_status, futime,"
+  })
+  void theOtherHalfOfASurvivalOutcomeGetsAWarning(
+      String time, String event, String label, String named) throws IOException {
+    options("label: " + label);
+    write(
+        "a.csv",
+        "age," + time + "," + event,
+        200,
+        i -> value() + "," + random.nextInt(2000) + "," + i % 2);
+    assertThat(
+            check()
+                .lines()
+                .filter(line -> line.contains("survival outcome"))
+                .map(line -> line.substring(0, line.indexOf(' ')))
+                .findFirst())
+        .isEqualTo(Optional.ofNullable(named));
   }
 }

@@ -7,9 +7,9 @@ import java.util.Optional;
  *
  * @param high at least {@code low}
  */
-record Bounds(float low, float high) {
+public record Bounds(float low, float high) {
 
-  static final Bounds NONE = new Bounds(Float.NEGATIVE_INFINITY, Float.POSITIVE_INFINITY);
+  public static final Bounds NONE = new Bounds(Float.NEGATIVE_INFINITY, Float.POSITIVE_INFINITY);
 
   /** NaN counts as 0, because a crafted scaling can turn a single value into it. */
   float clamp(float value) {
@@ -17,7 +17,7 @@ record Bounds(float low, float high) {
   }
 
   /** Three times as wide. Values beyond these are wild: one alone could set a deviation. */
-  Bounds widened() {
+  public Bounds widened() {
     float span = high > low ? high - low : 0;
     return new Bounds(low - span, high + span);
   }
@@ -28,19 +28,19 @@ record Bounds(float low, float high) {
   }
 
   /** Finds the widest bounds that five people reach on each side (winsorising). */
-  static final class Finder {
+  public static final class Finder {
 
     private final Top highest = new Top();
     private final Top lowest = new Top();
 
-    void add(long person, float value) {
+    public void add(long person, float value) {
       float number = NONE.clamp(value);
       highest.add(person, number);
       lowest.add(person, -number);
     }
 
     /** Empty with fewer than five people. */
-    Optional<Bounds> find() {
+    public Optional<Bounds> find() {
       if (highest.count < Anonymity.LEAST_PEOPLE) {
         return Optional.empty();
       }

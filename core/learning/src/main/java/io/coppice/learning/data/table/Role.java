@@ -80,7 +80,8 @@ enum Role {
           + "|(time|days|months|years) (to|until) (event|death|failure|relapse|recurrence))( .*)?";
   private static final String DURATION = "((time|duration|days?|weeks?|months|years) ?)+";
   private static final String EVENT =
-      "(.* )?(event|status|fu?stat|death|dead|died|deceased|cens(or(ed)?)?|relapse|recurrence)( .*)?";
+      "((vital|os|[dpre]fs|survival) )?status|(.* )?(event|fu?stat|"
+          + "death|dead|died|deceased|cens(or(ed)?)?|relapse|recurrence)( .*)?";
 
   private static final String INDEX = "index|index level \\d+|level 0|unnamed 0.*|row ?(id|names)";
   private static final String SPLIT = "(data )?split|(k|cv)? ?fold|is (train|test|valid)";

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Moments;
@@ -9,6 +10,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 
 /** Compares a partner's table with the columns of a run, to find other units and other words. */
 final class RunDoubts {
@@ -47,8 +49,13 @@ final class RunDoubts {
       doubts.add("%s has no numbers here; all of them count as the run's mean.", run.name());
       return;
     }
-    double mean = Arrays.stream(numbers).average().orElseThrow();
-    double square = Arrays.stream(numbers).map(x -> x * x).average().orElseThrow();
+    // The run's figures leave out wild values, too.
+    double[] usual =
+        numbers.length < Anonymity.LEAST_COUNTED
+            ? numbers
+            : Moments.withoutWild(numbers, LongStream.range(0, numbers.length).toArray());
+    double mean = Arrays.stream(usual).average().orElseThrow();
+    double square = Arrays.stream(usual).map(x -> x * x).average().orElseThrow();
     double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
     if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {

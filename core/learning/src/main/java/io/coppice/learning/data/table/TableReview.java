@@ -203,6 +203,7 @@ final class TableReview {
             column.name(), Notation.plain((float) end), count, TableOptions.FILE);
       }
     }
+    warnOfSurvival(column);
     boolean repeats = column.areWhole() && 2 * column.different() <= column.filled();
     if ((column.different() <= MOST_TELLING || repeats) && tellsClass(column)) {
       warnings.add(
@@ -210,6 +211,19 @@ final class TableReview {
               + " afterwards, write 'ignore: [%1$s]' in %s; if it names people, 'together: %1$s'.",
           column.name(), TableOptions.FILE);
     }
+  }
+
+  /** Time and event are two halves of one outcome, so neither is known beforehand. */
+  private void warnOfSurvival(Column column) {
+    Column label = samples.classes().column().orElseThrow();
+    warnings.addIf(
+        samples.length() == 1
+            && (Role.isSurvivalTime(column, List.of(label))
+                || (Role.isEvent(column) && Role.isSurvivalTime(label, List.of(column)))),
+        "%s seems to be part of a survival outcome, so results may look too good. If you do not"
+            + " know it when you need the prediction, write 'ignore: [%1$s]' in %s.",
+        column.name(),
+        TableOptions.FILE);
   }
 
   /** So few samples are only for a trial: their definition cannot be published. */

@@ -40,6 +40,7 @@ public record TableSamples(
   /** The samples with the classes that the table itself suggests. */
   static Dataset of(Table table, int[] starts) {
     ClassColumn classes = ClassColumn.of(table, Optional.empty());
+    OddValues.note(table, classes);
     return new TableSamples(table, classes, Optional.empty(), starts, table.options().window())
         .labelled(Optional.empty());
   }
