@@ -23,6 +23,19 @@ public class People {
   /** The names in a column, as a hash for each sample. */
   public record Names(String title, IntToLongFunction hashes) {}
 
+  /** Frames are so alike that uneven shares are the lesser harm. */
+  private static final int LEAST_CLIPS = 4;
+
+  /** Which images may be frames of one video. Those have equal numbers. */
+  public interface Clips {
+    /** By the names of the files, so equal in separate test data, too. */
+    long name(int sample);
+
+    /** By what the images show. */
+    IntToLongFunction scenes();
+  }
+
+  private Optional<Clips> clips = Optional.empty();
   private final int size;
   private final IntToLongFunction content;
   protected final Notes notes = new Notes();
@@ -56,6 +69,11 @@ public class People {
 
   protected final long content(int sample) {
     return content.applyAsLong(sample);
+  }
+
+  /** Keeps frames together, too. Call it before the samples are divided. */
+  public final void keepTogether(Clips found) {
+    clips = Optional.of(found);
   }
 
   /** See {@link Dataset#person}. */
@@ -103,6 +121,11 @@ public class People {
     if (groups == null) {
       groups = IntStream.range(0, size).toArray();
       joinRelated();
+      clips.ifPresent(
+          own -> {
+            join("Frames of one clip", own::name, LEAST_CLIPS);
+            join("Nearly equal neighbours", own.scenes(), LEAST_CLIPS);
+          });
       join("Equal samples", content);
     }
     return groups;
@@ -110,6 +133,10 @@ public class People {
 
   /** Joins the groups of samples with the same key, unless one becomes too large. */
   protected final boolean join(String what, IntToLongFunction key) {
+    return join(what, key, LEAST_GROUPS);
+  }
+
+  private boolean join(String what, IntToLongFunction key, int leastGroups) {
     int[] joined = groups.clone();
     Map<Long, Integer> first = new HashMap<>();
     for (int i = 0; i < joined.length; i++) {
@@ -118,9 +145,7 @@ public class People {
       joined[Math.max(own, other)] = Math.min(own, other);
     }
     Arrays.setAll(joined, i -> root(joined, i));
-    int[] sizes = new int[joined.length];
-    Arrays.stream(joined).forEach(group -> sizes[group]++);
-    if (Arrays.stream(sizes).anyMatch(size -> size > Math.max(2, sizes.length / LEAST_GROUPS))) {
+    if (largest(joined) > Math.max(Math.max(2, largest(groups)), size / leastGroups)) {
       notes.add(
           "%s do not stay together: one group would have more than a tenth of the samples."
               + " Results may look too good; separate test data avoids that.",
@@ -130,6 +155,11 @@ public class People {
     groups = joined;
     notes.addIf(first.size() < size, "%s stay together, in %,d groups.", what, first.size());
     return true;
+  }
+
+  private static int largest(int[] groups) {
+    int[] sizes = new int[groups.length];
+    return Arrays.stream(groups).map(group -> ++sizes[group]).max().orElse(0);
   }
 
   private static int root(int[] parents, int sample) {
@@ -164,6 +194,20 @@ public class People {
           count,
           test.size,
           theirs.map(names -> ", or their " + names.title() + ",").orElse(""));
+      if (clips.isPresent() && test.clips.isPresent()) {
+        Set<Long> trained =
+            IntStream.range(0, size).mapToObj(clips.get()::name).collect(Collectors.toSet());
+        long frames =
+            IntStream.range(0, test.size)
+                .mapToObj(test.clips.get()::name)
+                .filter(trained::contains)
+                .count();
+        all.addIf(
+            frames > 0,
+            "%,d of %,d test images are frames of clips in the training data. Results may look too good.",
+            frames,
+            test.size);
+      }
     }
     return all.list();
   }

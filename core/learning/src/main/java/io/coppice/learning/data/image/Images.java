@@ -139,6 +139,7 @@ public final class Images implements Samples {
     long[] hashes = good.stream().mapToLong(Result::hash).toArray();
     int[] rows = kept.stream().mapToInt(Sample::row).toArray();
     People people = grouping.apply(rows, i -> hashes[i]);
+    people.keepTogether(new VideoFrames(kept, bytes));
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
     return new Dataset(shape, new Images(kept, format, bytes, advice, null), found, people)
