@@ -51,12 +51,12 @@ class DataCommandTest {
     assertThat(fits.out())
         .startsWith(other + " fits " + file)
         .contains("export COPPICE_AGENT_DATA=" + other);
-    Path third = write("third.csv", "mean size,age,label\n8,2,YES\n");
+    Path third = write("third.csv", "mean size,age,label\n8,2,maybe\n");
     CommandRun differs =
         CommandRun.of("data", "check", third.toString(), "--file", file.toString());
     assertThat(differs.exitCode()).isEqualTo(Coppice.BAD_INPUT);
     assertThat(differs.err().strip())
-        .isEqualTo(third + ":2: There is no class 'YES' in this run; its classes are 'no', yes.");
+        .isEqualTo(third + ":2: There is no class 'maybe' in this run; its classes are 'no', yes.");
   }
 
   @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -16,6 +17,7 @@ import io.coppice.schemas.UpdateWeights;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntFunction;
@@ -215,5 +217,35 @@ class OddTablesTest {
                 .map(line -> line.substring(0, line.indexOf(' ')))
                 .findFirst())
         .isEqualTo(Optional.ofNullable(named));
+  }
+
+  @Test
+  void capitalsMakeNoDifferenceAndUnknownWordsAreShown() throws IOException {
+    write(
+        "a.csv",
+        "smoker,gene,label",
+        120,
+        i ->
+            List.of("never", "never", "Never", "daily").get(i % 4)
+                + ","
+                + List.of("AA", "Aa", "aa").get(i % 3)
+                + ","
+                + (i < 60 ? "no" : "yes"));
+    write("b.csv", "smoker,gene,label", 40, i -> (i < 39 ? "NEVER" : "pipe") + ",Aa,Yes");
+    Path first = directory.resolve("a.csv");
+    Path second = directory.resolve("b.csv");
+    Dataset fitted =
+        Datasets.open(second, Split.TRAIN).fit(Datasets.open(first, Split.TRAIN).spec());
+    float[] inputs = new float[fitted.imageSize()];
+    fitted.copySample(0, inputs, 0);
+    assertThat(inputs).containsExactly(0, 1, 0, 0, 1, 0, 0);
+    assertThat(fitted.label(0)).isOne();
+    assertThat(fitted.notes().toString()).doesNotContain("pipe");
+    Path run =
+        Files.writeString(
+            directory.resolve("run.yaml"),
+            CommandRun.of("data", "check", first.toString(), "--definition").out());
+    assertThat(CommandRun.of("data", "check", second.toString(), "--file", run.toString()).out())
+        .contains("count as 'other': pipe (1).");
   }
 }

@@ -5,6 +5,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.data.table.RunDoubts;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.user.UserError;
@@ -50,7 +51,9 @@ public final class DataCommand {
           new DataReport(path, chosen, out).print(Datasets.parts(path, chosen));
         } else {
           Dataset data = Datasets.open(path, Split.TRAIN, chosen);
-          DataReport.printFit(path, run().fit(data), file, out);
+          RunDefinition run = run();
+          DataReport.printFit(
+              path, run.fit(data).noting(RunDoubts.unknownWords(data, run.dataSpec())), file, out);
         }
       } catch (DataFormatException e) {
         throw UserError.badInput(e, e.getMessage());

@@ -6,6 +6,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.Outline;
+import io.coppice.learning.data.table.RunDoubts;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
@@ -151,6 +152,10 @@ public final class OwnData {
   /** As {@link Readings#check}. Runs take turns, because only one reading can be the first. */
   synchronized void checkReading(RunDefinition run, Consumer<String> say) {
     new Readings(home).check(run, outline, say);
+    if (run.algorithm().trainsNetwork()) {
+      RunDoubts.unknownWords(newest, run.dataSpec())
+          .forEach(note -> say.accept("Run " + run.id() + ": " + note));
+    }
   }
 
   /** The newest data that fit a run. */

@@ -282,4 +282,10 @@ class ReadingsTest {
     }
     assertThat(answers).contains("joins", "UNANSWERED");
   }
+
+  @Test
+  void theOwnerReadsWhichWordsARunLacks() throws IOException {
+    samples(partner("a", rows(90, 45)), run(USUAL.replace("clerk, nurse", "Clerk, cook")));
+    assertThat(said).anyMatch(line -> line.endsWith("count as 'other': nurse (30)."));
+  }
 }

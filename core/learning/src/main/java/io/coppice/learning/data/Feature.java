@@ -154,11 +154,6 @@ public sealed interface Feature {
           name);
     }
 
-    /** The values in the form of Unicode that tables have. */
-    public List<String> composed() {
-      return values.stream().map(Notation::composed).toList();
-    }
-
     @Override
     public int inputs() {
       return values.size() + 1;

@@ -170,7 +170,7 @@ public record Labels(
   /** The same labels with the numbers of a run, which may lack some of these classes. */
   Labels numberedAs(List<String> names) {
     check();
-    List<String> known = names.stream().map(Notation::composed).toList();
+    Vocabulary known = new Vocabulary(names);
     float[] numbers = floats(classes.size(), c -> known.indexOf(classes.get(c).name()));
     return new Labels(ids, classes, numbers, ones(numbers.length), Optional.empty(), "");
   }
@@ -217,7 +217,7 @@ public record Labels(
 
   /** The labels that a run can use. All other samples get none, so no name makes this fail. */
   static Labels usableIn(DataSpec spec, int samples, IntFunction<String> names) {
-    Set<String> known = spec.classes().stream().map(Notation::composed).collect(Collectors.toSet());
+    Vocabulary known = new Vocabulary(spec.classes());
     Predicate<String> isUsable = spec.target().isPresent() ? Labels::isNumber : known::contains;
     Builder labels = new Builder();
     IntStream.range(0, samples)

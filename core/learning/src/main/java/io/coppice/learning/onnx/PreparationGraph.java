@@ -7,6 +7,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Vocabulary;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.AttributeProto.AttributeType;
 import io.coppice.learning.onnx.proto.GraphProto;
@@ -25,7 +26,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
-import java.util.stream.LongStream;
 
 /**
  * The preparation of a table as the first part of an ONNX graph, so that the model takes the cells
@@ -154,11 +154,15 @@ public final class PreparationGraph {
         nodeOf("LabelEncoder", own + "/number").setDomain(MACHINE_LEARNING).addInput(name);
     AttributeProto.Builder keys =
         AttributeProto.newBuilder().setName("keys_strings").setType(AttributeType.STRINGS);
-    words.forEach(value -> keys.addStrings(ByteString.copyFromUtf8(value)));
+    Vocabulary known = new Vocabulary(words);
+    List<String> spellings = known.spellings();
+    spellings.forEach(value -> keys.addStrings(ByteString.copyFromUtf8(value)));
     nodes.add(
         encoder
             .addAttribute(keys)
-            .addAttribute(Protos.integers("values_int64s", LongStream.range(0, unknown).toArray()))
+            .addAttribute(
+                Protos.integers(
+                    "values_int64s", spellings.stream().mapToLong(known::indexOf).toArray()))
             .addAttribute(Protos.integer("default_int64", unknown))
             .build());
     // [batch, 1, rows] becomes [batch, inputs, 1, rows], and then loses the third axis.

@@ -6,8 +6,8 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
-import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -177,7 +177,7 @@ public final class Outline {
     }
     if (isStrict && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
-      lacking.removeAll(spec.classes().stream().map(Notation::composed).toList());
+      lacking.removeIf(new Vocabulary(spec.classes())::contains);
       found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
     }
     for (Feature feature : spec.columns()) {

@@ -1,19 +1,24 @@
 package io.coppice.learning.data.table;
 
+import static io.coppice.learning.Preconditions.format;
+
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Vocabulary;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 
 /** Compares a partner's table with the columns of a run, to find other units and other words. */
-final class RunDoubts {
+public final class RunDoubts {
 
   /** Another unit, or a misread decimal mark, changes numbers at least by this factor. */
   private static final double OTHER_UNIT = 9;
@@ -27,6 +32,38 @@ final class RunDoubts {
   private static final double BEYOND = 0.1;
 
   private RunDoubts() {}
+
+  /**
+   * The words of a table that a run does not know, most frequent first. These sentences are for the
+   * owner's screen, not for a log.
+   *
+   * @param data as they were read
+   */
+  public static List<String> unknownWords(Dataset data, DataSpec run) {
+    Notes notes = new Notes();
+    for (Feature feature : run.columns()) {
+      Optional<Column> column =
+          TableSamples.of(data)
+              .flatMap(rows -> rows.table().find(feature.name()))
+              .filter(own -> own.role() == Role.VALUES);
+      if (column.isPresent()
+          && feature instanceof Feature.Category(String name, List<String> values)) {
+        Vocabulary known = new Vocabulary(values);
+        List<String> words =
+            column.get().counts().entrySet().stream()
+                .filter(word -> !known.contains(word.getKey()))
+                .sorted(Map.Entry.<String, Integer>comparingByValue().reversed())
+                .map(word -> format("%.40s (%,d)", word.getKey(), word.getValue()))
+                .toList();
+        notes.addIf(
+            !words.isEmpty(),
+            "%s: these words are not in the run, and count as 'other': %s.",
+            name,
+            DataSpec.listed(words));
+      }
+    }
+    return notes.list();
+  }
 
   static List<String> of(Table table, List<Feature> columns) {
     Notes doubts = new Notes();
@@ -88,7 +125,7 @@ final class RunDoubts {
 
   /** Others may read an agent's log, so this shows none of its words. */
   private static void compare(Feature.Category run, Column column, Notes doubts) {
-    int unknown = column.count(Predicate.not(Set.copyOf(run.composed())::contains));
+    int unknown = column.count(Predicate.not(new Vocabulary(run.values())::contains));
     if (unknown > MANY_UNKNOWN * column.size()) {
       doubts.add(
           "%s: the run does not know %,d of %,d values. It knows %s.",

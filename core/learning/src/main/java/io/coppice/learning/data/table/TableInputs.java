@@ -7,6 +7,7 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Levels;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Samples;
+import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -79,12 +80,10 @@ record TableInputs(
           "%s: %s has too many different words; in the run it is a category of %d.",
           table.file(), column.name(), category.values().size());
     }
-    // A search in the list would take a time that tells where in it the words are.
-    Map<String, Integer> inputs = new HashMap<>();
-    List<String> words = category.composed();
-    IntStream.range(0, words.size()).forEach(i -> inputs.putIfAbsent(words.get(i), i));
+    Vocabulary words = new Vocabulary(category.values());
     return column.dictionary().stream()
-        .mapToInt(word -> inputs.getOrDefault(word, words.size()))
+        .mapToInt(words::indexOf)
+        .map(input -> input < 0 ? category.values().size() : input)
         .toArray();
   }
 

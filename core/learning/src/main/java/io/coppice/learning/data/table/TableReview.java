@@ -14,6 +14,7 @@ import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.People;
 import io.coppice.learning.data.Ramps;
+import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -24,9 +25,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import java.util.function.DoubleUnaryOperator;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -135,10 +137,12 @@ final class TableReview {
       return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
     }
     long numbers = column.range().getCount();
-    Set<String> words = Set.copyOf(frequent(column));
+    List<String> words = frequent(column);
     boolean areFew = different <= MOST_VALUES && LEAST_ROWS * different <= filled;
     boolean fewFillMost =
-        numbers == 0 && words.size() <= MOST_VALUES && 2 * column.count(words::contains) > filled;
+        numbers == 0
+            && words.size() <= MOST_VALUES
+            && 2 * column.count(new Vocabulary(words)::contains) > filled;
     if (areFew || fewFillMost) {
       return words.isEmpty() ? Optional.of("fewer than 5 people have each word") : Optional.empty();
     }
@@ -148,11 +152,19 @@ final class TableReview {
             : format("%,d different words in %,d rows", different, filled));
   }
 
-  /** The words that may be in a definition, in their usual order. */
+  /** The words that may be in a definition, in their usual order and most frequent spelling. */
   private List<String> frequent(Column column) {
     Map<String, Integer> counts = countPeople(column);
     return counts.keySet().stream()
         .filter(word -> counts.get(word) >= LEAST_ROWS)
+        .sorted()
+        .collect(
+            Collectors.toMap(
+                Vocabulary::folded,
+                word -> word,
+                BinaryOperator.maxBy(Comparator.comparing(counts::get))))
+        .values()
+        .stream()
         .sorted(Labels.BY_NUMBER_OR_NAME)
         .toList();
   }
@@ -179,10 +191,16 @@ final class TableReview {
     long numbers = column.range().getCount();
     List<String> words = isNumber ? List.of() : frequent(column);
     features.add(isNumber ? number(column) : new Feature.Category(column.name(), words));
-    if (!isNumber && words.size() < column.different()) {
+    long rare =
+        isNumber
+            ? 0
+            : column.counts().keySet().stream()
+                .filter(Predicate.not(new Vocabulary(words)::contains))
+                .count();
+    if (rare > 0) {
       warnings.add(
           "%s: fewer than %d rows or people have %d of its words. These count as one, 'other'.",
-          column.name(), LEAST_ROWS, column.different() - words.size());
+          column.name(), LEAST_ROWS, rare);
     }
     long missing = isNumber ? column.size() - numbers : column.missing();
     if (missing > 0) {
