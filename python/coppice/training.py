@@ -272,11 +272,13 @@ class TorchTrainer:
         inputs = batch[0] if isinstance(batch, (list, tuple)) else None
         if isinstance(inputs, torch.Tensor) and inputs.is_floating_point():
             values = inputs.flatten(1).double()
-            values = values[:, ~((values == 0) | (values == 1)).all(0)]  # words are inputs of 0 and 1
+            columns = (~((values == 0) | (values == 1)).all(0)).nonzero().flatten()  # words are inputs of 0 and 1
+            values = values[:, columns]
             squares, common = float((values**2).sum()), float((values.mean(0)**2).sum()) * len(values)
             if common > MOST_COMMON * squares or squares > LARGEST_VALUE**2 * values.numel():
+                worst = int(columns[(values**2).sum(0).argmax()])
                 yield ("your data do not have mean 0 and deviation 1. As the network begins with a linear layer, sums"
-                       " could show single samples. Scale the data")
+                       f" could show single samples. Scale the data, above all column {worst} (counted from 0)")
 
     def record_fault(self) -> str | None:
         for name, value in self.network.tensors.items():

@@ -224,6 +224,9 @@ def test_data_that_sums_could_show_are_found() -> None:
     assert "mean 0 and deviation 1" in faults(TensorDataset(values + 3, labels))[0]
     assert faults(TensorDataset(values * 10, labels))
     assert not faults(TensorDataset((values > -5).float(), labels))
+    values[:, 0] = 1
+    values[:, 2] *= 88
+    assert "column 2 " in faults(TensorDataset(values, labels))[0]
 
 
 class Visit(NamedTuple):

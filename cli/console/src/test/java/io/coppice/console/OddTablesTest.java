@@ -5,13 +5,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.settings.Consent;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
 import java.io.IOException;
@@ -22,6 +25,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -247,5 +251,21 @@ class OddTablesTest {
             CommandRun.of("data", "check", first.toString(), "--definition").out());
     assertThat(CommandRun.of("data", "check", second.toString(), "--file", run.toString()).out())
         .contains("count as 'other': pipe (1).");
+  }
+
+  @Test
+  void aPrivateRunRefusesAnotherUnitAndNamesItsColumn() throws IOException {
+    patients(_ -> 1);
+    RunDraft draft = new RunDraft().set("privacy=true");
+    RunDefinition run = RunDefinition.of(define(demo("iid", draft), draft), 0);
+    Supplier<Optional<String>> fault =
+        () ->
+            Consent.scalingFault(
+                Anonymity.protect(run.fitToTrain(Datasets.open(directory, Split.TRAIN))),
+                run.definition());
+    patients(i -> i == 7 ? 1e6 : 1);
+    assertThat(fault.get()).isEmpty();
+    patients(_ -> 88);
+    assertThat(fault.get().orElseThrow()).contains("train.csv: creatinine is more than 6");
   }
 }

@@ -93,6 +93,20 @@ public interface Samples {
     return DataSpec.ofClasses(classes).scaledBy(usualScaling(data));
   }
 
+  /** What people call a channel: for a table, its file and column. */
+  default String channelName(int channel) {
+    return "Feature " + channel + " (counted from 0)";
+  }
+
+  /**
+   * Ramps are bounded, so they hide another unit. This is the mean of the cells behind them.
+   *
+   * @return by a column's first channel, in the run's deviations from the run's mean
+   */
+  default Map<Integer, Double> meansBehindRamps(int[] samples) {
+    return Map.of();
+  }
+
   /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
   default PixelScaling usualScaling(Dataset data) {
     return Moments.of(Anonymity.withoutWildValues(data, Bounds::widened));
@@ -198,8 +212,23 @@ public interface Samples {
     }
   }
 
+  /** Changed values in the same channels. */
+  interface Derived extends Samples {
+    Samples source();
+
+    @Override
+    default String channelName(int channel) {
+      return source().channelName(channel);
+    }
+
+    @Override
+    default Map<Integer, Double> meansBehindRamps(int[] samples) {
+      return source().meansBehindRamps(samples);
+    }
+  }
+
   /** Values that are rounded at some positions in a sample. */
-  record Rounded(Samples source, Map<Integer, Levels> levels) implements Samples {
+  record Rounded(Samples source, Map<Integer, Levels> levels) implements Derived {
     @Override
     public void copy(int sample, float[] target, int offset) {
       source.copy(sample, target, offset);
@@ -208,7 +237,7 @@ public interface Samples {
   }
 
   /** Values with limits for each position in a sample. */
-  record Clamped(Samples source, List<Bounds> bounds) implements Samples {
+  record Clamped(Samples source, List<Bounds> bounds) implements Derived {
 
     @Override
     public void copy(int sample, float[] target, int offset) {
@@ -220,7 +249,7 @@ public interface Samples {
   }
 
   /** Values with a scaling for each channel, which has {@code plane} values. */
-  record Scaled(Samples source, PixelScaling scaling, int plane) implements Samples {
+  record Scaled(Samples source, PixelScaling scaling, int plane) implements Derived {
 
     @Override
     public String name(int sample) {

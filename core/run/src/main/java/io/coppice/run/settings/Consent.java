@@ -15,6 +15,7 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
 
@@ -150,7 +151,7 @@ public record Consent(Optional<String> definition, int samples) {
             : Math.min(scaled.length, columns.size() * fitted.width());
     boolean areApart =
         common <= MOST_COMMON * all && all <= numbers * LARGEST_VALUE * LARGEST_VALUE;
-    return farInput(means, fitted.channels())
+    return farInput(means, fitted)
         .or(
             () ->
                 unless(
@@ -159,21 +160,24 @@ public record Consent(Optional<String> definition, int samples) {
                         + " single samples: set data.means and data.deviations."));
   }
 
-  private static Optional<String> farInput(double[] means, int channels) {
+  private static Optional<String> farInput(double[] means, Dataset fitted) {
+    Map<Integer, Double> hidden = fitted.samples().meansBehindRamps(fitted.positions());
+    int channels = fitted.channels();
     int plane = means.length / channels;
     return IntStream.range(0, channels)
         .filter(
             channel -> {
               int from = channel * plane;
               double mean = Arrays.stream(means, from, from + plane).sum() / plane;
-              return !(Math.abs(mean) <= FAR_DEVIATIONS);
+              return !(Math.abs(mean) <= FAR_DEVIATIONS)
+                  || Math.abs(hidden.getOrDefault(channel, 0.0)) > FAR_DEVIATIONS;
             })
         .mapToObj(
             channel ->
                 String.format(
-                    "Input %d is more than %d deviations from the run's mean, so sums"
+                    "%s is more than %d deviations from the run's mean, so sums"
                         + " could show single samples: check its unit.",
-                    channel + 1, FAR_DEVIATIONS))
+                    fitted.samples().channelName(channel), FAR_DEVIATIONS))
         .findFirst();
   }
 

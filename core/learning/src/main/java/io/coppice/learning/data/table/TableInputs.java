@@ -152,6 +152,39 @@ record TableInputs(
   }
 
   @Override
+  public String channelName(int channel) {
+    return table.file()
+        + ": "
+        + wanted.stream()
+            .flatMap(feature -> Collections.nCopies(feature.inputs(), feature.name()).stream())
+            .toList()
+            .get(channel);
+  }
+
+  /** Only of rounded cells: a refusal is public, and must not show an exact value. */
+  @Override
+  public Map<Integer, Double> meansBehindRamps(int[] samples) {
+    Map<Integer, Double> means = new HashMap<>();
+    int channel = 0;
+    for (int f = 0; f < wanted.size(); f++) {
+      DoubleUnaryOperator round = rounding.get(channel * length);
+      if (round != null && wanted.get(f) instanceof Feature.Number number && number.isScaled()) {
+        double mean =
+            Arrays.stream(samples)
+                .map(sample -> starts[sample])
+                .mapToDouble(columns.get(f)::number)
+                .map(round)
+                .filter(Double::isFinite)
+                .average()
+                .orElse(number.mean());
+        means.put(channel, (mean - number.mean()) / number.deviation());
+      }
+      channel += wanted.get(f).inputs();
+    }
+    return means;
+  }
+
+  @Override
   public List<BitSet> flags(int[] samples) {
     return table.columns().stream()
         .filter(
