@@ -268,4 +268,20 @@ class OddTablesTest {
     patients(_ -> 88);
     assertThat(fault.get().orElseThrow()).contains("train.csv: creatinine is more than 6");
   }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "Training,Test,Test",
+        "Training,PublicTest,PrivateTest",
+        "train set,val set,test set"
+      })
+  void marksOfTrainingAndTestRowsAreNoFeature(String marks) throws IOException {
+    write(
+        "a.csv",
+        "Usage,x,label",
+        90,
+        i -> marks.split(",", -1)[i % 3] + "," + value() + "," + i % 2);
+    assertThat(check()).contains("Usage (marks training and test rows)");
+  }
 }

@@ -85,7 +85,9 @@ enum Role {
 
   private static final String INDEX = "index|index level \\d+|level 0|unnamed 0.*|row ?(id|names)";
   private static final String SPLIT = "(data )?split|(k|cv)? ?fold|is (train|test|valid)";
-  private static final String PART = "(?i)(train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out";
+  private static final String PART =
+      "(?i)((public|private|internal|external).?)?"
+          + "((train|test)(ing)?|val|valid(ation)?|dev|eval|hold.?out)([-_ ]?(set|data))?";
   private static final String FLAG = "(?i)[01yn]|yes|no|true|false";
 
   /** P001, a hash, an address for mail, or Ann Lee. */
