@@ -284,4 +284,10 @@ class OddTablesTest {
         i -> marks.split(",", -1)[i % 3] + "," + value() + "," + i % 2);
     assertThat(check()).contains("Usage (marks training and test rows)");
   }
+
+  @Test
+  void emptyRowsAreCounted() throws IOException {
+    write("a.csv", "x,label", 43, i -> i < 40 ? value() + "," + i % 2 : ",");
+    assertThat(check()).containsPattern("Left out: empty rows .3, first .*a.csv:42");
+  }
 }

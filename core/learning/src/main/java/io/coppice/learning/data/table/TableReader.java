@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -41,8 +42,14 @@ public final class TableReader {
       TableLayout layout = layout(file, options, table.notes());
       table.begin(file, file + ":", layout.header());
       layout.classLine().ifPresent(line -> table.classLines().add(file + ":" + line));
+      List<Long> empty = new ArrayList<>();
       try (Stream<Line> lines = layout.lines().read()) {
-        lines.skip(layout.skipped()).forEach(line -> row(line, layout, table));
+        lines.skip(layout.skipped()).forEach(line -> row(line, layout, table, empty));
+      }
+      if (!empty.isEmpty()) {
+        table
+            .notes()
+            .add("Left out: empty rows (%,d, first %s:%d).", empty.size(), file, empty.getFirst());
       }
 
     } catch (CsvParseException e) {
@@ -80,7 +87,10 @@ public final class TableReader {
     };
   }
 
-  private static void row(Line line, TableLayout layout, Table table) {
+  private static void row(Line line, TableLayout layout, Table table, List<Long> empty) {
+    if (line.width() == 0) {
+      empty.add(line.number());
+    }
     if (line.width() == 0 || layout.noRows().contains(line.number())) {
       table.leaveOut();
       return;
