@@ -290,4 +290,16 @@ class OddTablesTest {
     write("a.csv", "x,label", 43, i -> i < 40 ? value() + "," + i % 2 : ",");
     assertThat(check()).containsPattern("Left out: empty rows .3, first .*a.csv:42");
   }
+
+  @ParameterizedTest
+  @CsvSource({"2, ill", "1000, charges"})
+  void sexIsNotTakenForTheLabel(int different, String title) throws IOException {
+    write(
+        "a.csv",
+        "age,sex," + title,
+        90,
+        i -> value() + "," + "fm".charAt(i % 2) + "," + random.nextInt(different));
+    assertThat(CommandRun.of("data", "check", directory.toString()).err())
+        .contains("--label " + title);
+  }
 }

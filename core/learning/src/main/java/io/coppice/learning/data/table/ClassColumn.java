@@ -74,7 +74,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     Optional<Column> usual = USUAL.stream().flatMap(n -> table.find(n).stream()).findFirst();
     if (usual.isPresent()) {
       List<Column> others =
-          few.stream().filter(c -> c != usual.get() && !c.role().isName()).toList();
+          few.stream().filter(c -> c != usual.get() && !Role.isBackground(c)).toList();
       return new ClassColumn(
           usual,
           others.isEmpty()
@@ -84,7 +84,7 @@ record ClassColumn(Optional<Column> column, String remark) {
                       + " --label %s",
                   usual.get().name(), shown(others, Column::name), quoted(others.getFirst())));
     }
-    if (few.size() == 1 && !few.getFirst().role().isName()) {
+    if (few.size() == 1 && !Role.isBackground(few.getFirst())) {
       return new ClassColumn(
           Optional.of(few.getFirst()),
           format(
@@ -98,7 +98,7 @@ record ClassColumn(Optional<Column> column, String remark) {
         few.isEmpty()
             ? "None has 2 to " + MOST_CLASSES + " different values"
             : "These have few values: " + shown(few, ClassColumn::described),
-        quoted(few.stream().filter(column -> !column.role().isName()).findFirst().orElse(last)));
+        quoted(few.stream().filter(column -> !Role.isBackground(column)).findFirst().orElse(last)));
   }
 
   /** As {@link #of}, but by titles alone: no cell can change the result. */

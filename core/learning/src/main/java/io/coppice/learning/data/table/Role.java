@@ -175,6 +175,13 @@ enum Role {
     return column.different() <= 3 && title(column.name()).matches(EVENT);
   }
 
+  /** Whether a column says who or where somebody is. Few people want to predict that. */
+  static boolean isBackground(Column column) {
+    return column.role().isName()
+        || title(column.name())
+            .matches("sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
+  }
+
   static boolean isDate(String cell) {
     return cell.matches(DATE);
   }
