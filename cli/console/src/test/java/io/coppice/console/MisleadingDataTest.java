@@ -3,11 +3,15 @@ package io.coppice.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
 import io.coppice.run.draft.RunDraft;
+import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -77,5 +81,16 @@ class MisleadingDataTest {
             CommandRun.of("demo", "--data", visits, "--privacy", "--dir", directory.toString())
                 .err())
         .contains("An agent would have 10 different people");
+  }
+
+  @Test
+  void scansWithMoreThanEightBitsGetAWarning() throws IOException {
+    for (int type : new int[] {BufferedImage.TYPE_BYTE_GRAY, BufferedImage.TYPE_USHORT_GRAY}) {
+      Path file = Files.createDirectories(directory.resolve("ill")).resolve("1.png");
+      ImageIO.write(new BufferedImage(8, 8, type), "png", file.toFile());
+      assertThat(
+              Datasets.open(directory, Split.TRAIN).notes().toString().contains("more than 8 bits"))
+          .isEqualTo(type == BufferedImage.TYPE_USHORT_GRAY);
+    }
   }
 }

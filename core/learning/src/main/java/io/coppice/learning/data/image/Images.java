@@ -143,7 +143,23 @@ public final class Images implements Samples {
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
     return new Dataset(shape, new Images(kept, format, bytes, advice, null), found, people)
-        .noting(notes);
+        .noting(notes)
+        .noting(aboutDepth(kept));
+  }
+
+  /** Looks at about twenty files, because those of one scanner are alike. */
+  private static List<String> aboutDepth(List<Sample> samples) {
+    return IntStream.iterate(0, i -> i < samples.size(), i -> i + 1 + samples.size() / 20)
+        .mapToObj(i -> samples.get(i).file())
+        .filter(ImageFile::isDeep)
+        .limit(1)
+        .map(
+            file ->
+                format(
+                    "Images such as %s have more than 8 bits per value; only the highest 8 count. To keep"
+                        + " all, save them as a NumPy array of uint16 or float32.",
+                    file.name()))
+        .toList();
   }
 
   private static void checkSize(double images, int size) {
