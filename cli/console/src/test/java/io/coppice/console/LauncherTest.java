@@ -155,6 +155,14 @@ class LauncherTest {
     assertThat(clone.resolve(".mvn/jdk")).isEmptyDirectory();
   }
 
+  /** Under cron and in containers, Java could not open a file with an umlaut. */
+  @Test
+  void javaGetsALocaleWithUtf8() throws Exception {
+    write(directory.resolve("jdk/bin/java"), "#!/bin/sh\necho \"locale $LC_ALL\"\n");
+    assertThat(run("LC_ALL=C JAVA_HOME=\"$PWD/jdk\" 'my clone/coppice'").output)
+        .contains("locale C.UTF-8");
+  }
+
   /** After a rename, the launcher would silently stop writing its archive of classes. */
   @Test
   void looksForTheClassOfATrainedUpdate() {
