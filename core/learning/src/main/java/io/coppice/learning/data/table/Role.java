@@ -141,7 +141,9 @@ enum Role {
   /** Whether a column may say when its rows were recorded. */
   static boolean tellsTime(Column column) {
     String title = title(column.name());
-    boolean hasDates = column.role() == DATES || (!column.role().isName() && has(column, DATE));
+    boolean hasDates =
+        column.role() == DATES
+            || (column.role() == VALUES && !column.isNumber() && has(column, DATE));
     return column.hasWords()
         && !title.matches(BIRTH)
         && (hasDates || (title.matches(TIME) && column.isNumber()));

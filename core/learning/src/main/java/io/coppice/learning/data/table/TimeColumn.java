@@ -55,7 +55,7 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
 
   private static TimeColumn read(Column column) {
     String first = column.dictionary().get(1);
-    if (column.isNumber() && !Role.isDate(first)) {
+    if (column.isNumber() && !(column.areWhole() && Role.isDate(first))) {
       return read(column, Notation.POINT::exact, Notation.COMMA::exact, Role.isTimestamp(column));
     }
     return read(

@@ -184,4 +184,11 @@ class TimeTest {
     write("test.csv", "time,a,b,label", 30, i -> time(6 * i + 1) + "," + slow.apply(6 * i + 1));
     assertThat(parts().notes()).anyMatch(note -> note.startsWith("30 of 30 test rows lie between"));
   }
+
+  @Test
+  void aMeasurementIsNoYearWithAMonth() throws IOException {
+    write("a.csv", "rpm,x,label", 200, i -> "2388.0" + (1 + i % 9) + "," + i + ".5," + i % 2);
+    assertThat(steps(windows())).isEqualTo(range(0, 200));
+    assertThat(windows().notes()).isEmpty();
+  }
 }
