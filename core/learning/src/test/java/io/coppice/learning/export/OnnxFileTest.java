@@ -287,7 +287,7 @@ class OnnxFileTest {
   })
   void modelsOfTablesTakeCells(boolean hasWords, int window, boolean hasRamps) throws Exception {
     Path table = temporary.resolve("patients.csv");
-    Files.writeString(table, "age,work,size,label\n41,home,1.5,no\n?,field,,yes\n60,sea,0,no\n");
+    Files.writeString(table, "age,work,size,label\n41,Home,1.5,no\n?,FIELD,,yes\n60,sea,0,no\n");
     Files.writeString(temporary.resolve("data.yaml"), "window: " + window + "\n");
     List<Feature> columns = new ArrayList<>();
     columns.add(new Feature.Number("size", 1.3, 0.7, OptionalDouble.of(1)));
@@ -405,7 +405,7 @@ class OnnxFileTest {
   private static Map<String, Object> cells(boolean hasWords, int window) {
     float[] sizes = {1.5f, Float.NaN, 0};
     float[] ages = {41, Float.NaN, 60};
-    String[] work = {"home", "field", "sea"};
+    String[] work = {"Home", "FIELD", "sea"};
     if (hasWords) {
       return window == 1
           ? Map.of(
