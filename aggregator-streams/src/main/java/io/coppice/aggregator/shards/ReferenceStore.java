@@ -94,7 +94,7 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
         s.offset());
   }
 
-  private static Summand summand(String key, byte[] value) {
+  static Summand summand(String key, byte[] value) {
     String[] parts = key.split("/");
     return new Summand(
         new RoundId(parts[1], Integer.parseInt(parts[2], 16) - ROUND_SHIFT),
