@@ -115,6 +115,13 @@ record FeatureMaps(
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
+        if (width
+            == 1) { // tables: an inner loop for each value would take longer than their layers
+          for (int n = 0; n < samples; n++) {
+            values[q + n] = source[p + n * pitch];
+          }
+          continue;
+        }
         for (int n = 0; n < samples; n++, p += pitch) {
           for (int x = 0; x < width; x++) {
             values[q + x * batch + n] = source[p + x];
