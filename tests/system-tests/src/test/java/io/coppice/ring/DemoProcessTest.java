@@ -21,6 +21,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -65,6 +66,41 @@ class DemoProcessTest {
         .containsExactlyElementsOf(IntStream.range(0, ROUNDS).boxed().toList());
     assertThat(rounds.get(ROUNDS - 1).get("accuracy").isNumber()).isTrue();
     theLogHolds(directory);
+  }
+
+  /** The dose raises the pressure at two sites, and lowers it at the third. */
+  @Test
+  void eachSiteKeepsTheModelThatSuitsIt() throws Exception {
+    List<String> rows = new ArrayList<>(List.of("site,dose,age,target"));
+    Random random = new Random(1);
+    for (int row = 0; row < 1200; row++) {
+      String site = List.of("north", "south", "../odd").get(row % 3);
+      float dose = random.nextFloat();
+      float pressure = (site.endsWith("odd") ? 1 - dose : dose) + random.nextFloat() / 10;
+      rows.add(site + "," + dose + "," + random.nextInt(20, 80) + "," + pressure);
+    }
+    Path table = Files.write(temporary.resolve("sites.csv"), rows);
+    Path report = temporary.resolve("report.json");
+    List<String> call = new ArrayList<>(List.of("demo", "--partition=by:site", "--rounds=5"));
+    call.addAll(
+        List.of("--data=" + table, "--dir=" + temporary.resolve("run"), "--report=" + report));
+
+    CommandRun demo = CommandRun.of(call.toArray(String[]::new));
+
+    assertThat(demo.out()).as(demo.toString()).contains("R² of each site on its own test data");
+    JsonNode odd =
+        new ObjectMapper()
+            .readTree(report.toFile())
+            .get("sites")
+            .valueStream()
+            .filter(site -> site.get("name").asText().equals("../odd"))
+            .findFirst()
+            .orElseThrow();
+    assertThat(odd.get("together").asDouble()).isNegative();
+    assertThat(odd.get("kept").asDouble()).isGreaterThan(0.9);
+    assertThat(Path.of(odd.get("model").asText()))
+        .isRegularFile()
+        .hasParent(temporary.resolve("run/sites"));
   }
 
   /**

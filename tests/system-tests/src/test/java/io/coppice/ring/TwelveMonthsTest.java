@@ -91,7 +91,7 @@ class TwelveMonthsTest extends CoalitionStory {
     archive();
     month(10);
     noise();
-    joins.get(east).await("A model of your other samples alone is right on");
+    joins.get(east).await("Against alone: ");
     assertThat(joins.get(east).output().split("A new set of partners"))
         .as("asked twice")
         .hasSize(3);

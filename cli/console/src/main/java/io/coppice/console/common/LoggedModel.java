@@ -11,7 +11,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.run.view.Protection;
+import io.coppice.run.view.TrainedModels;
 import java.util.Optional;
 
 /** Reads a model from a log. */
@@ -49,17 +49,7 @@ public final class LoggedModel {
           "The log of run %s ends with round %d, before round %d.",
           run.id(), model.round(), round.get());
     }
-    return new TrainedModel(
-        run.id(),
-        model.round(),
-        model.maskVersion(),
-        run.architecture(),
-        run.loss(),
-        run.dataSpec(),
-        model.mask(),
-        model.parameters(),
-        String.join(" ", Protection.of(run, open.log()::runs).ofModel()),
-        run.logitOffsets());
+    return TrainedModels.of(open.log(), run, model);
   }
 
   private static void checkRound(RunDefinition run, int round) {
@@ -96,11 +86,6 @@ public final class LoggedModel {
             Figures.decimals(model.mask().density(), 4),
             Figures.count(model.mask().activeParameters()),
             Figures.count(model.parameters().length))
-        + (model.offsets().isEmpty()
-            ? ""
-            : String.format(
-                "%nIt has class weights, so it predicts a rare class even if that is not the likeliest."
-                    + "%nProbabilities are corrected for that. In ONNX, the prediction is predicted_class."))
         + (broken == 0
             ? ""
             : String.format(

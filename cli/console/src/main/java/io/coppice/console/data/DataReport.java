@@ -4,7 +4,6 @@ import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.console.common.TextTable;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -16,6 +15,7 @@ import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Shell;
+import io.coppice.run.user.TextTable;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;

@@ -2,22 +2,24 @@ package io.coppice.console.join;
 
 import io.coppice.agent.SharedDevice;
 import io.coppice.learning.data.Anonymity;
-import io.coppice.learning.data.BatchSequence;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.NumberMetrics;
+import io.coppice.learning.training.SoloTrainer;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.Log;
-import io.coppice.run.model.InitialModel;
-import io.coppice.run.model.RunModels;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.Personalisation;
 import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
@@ -28,22 +30,13 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
- * Tells a partner what the common model is worth for it, beside a model of its own data alone. It
- * computes only while no run needs the device, and writes nothing to the log.
+ * Adapts the model of each run to a partner, and tells it what that is worth beside a model of its
+ * own data alone. It computes only while no run needs the device, and writes nothing to the log.
  */
 final class LocalBaseline {
-
-  /** A run that continues may be short, but a model from scratch must get a fair chance. */
-  private static final int LEAST_STEPS = 2_000;
-
-  private static final int HELD_OUT = 5;
 
   private final PartnerHome home;
   private final Log log;
@@ -60,14 +53,28 @@ final class LocalBaseline {
   }
 
   /** Plans a comparison for each run that the agent has left since the last call. */
-  void onRuns(Set<String> active, Supplier<Dataset> data) {
+  void onRuns(Set<String> active, OwnData data) {
     trained.removeAll(active);
     for (String id : trained) {
       Predicate<RunDefinition> isIt = run -> run.id().equals(id);
-      due.add(() -> last(isIt, Instant.MAX).ifPresent(view -> compare(view, data.get())));
+      due.add(() -> last(isIt, Instant.MAX).ifPresent(view -> adapt(view, data)));
     }
     trained.clear();
     trained.addAll(active);
+  }
+
+  /** Plans the adaptation that a restart may have cut short. */
+  void onStart(OwnData data) {
+    Instant now = Instant.now();
+    due.add(
+        () ->
+            last(run -> true, now)
+                .filter(view -> !Files.exists(file(view.run())))
+                .ifPresent(view -> adapt(view, data)));
+  }
+
+  private Path file(RunDefinition run) {
+    return home.file("models").resolve(run.id() + ".onnx");
   }
 
   /** Plans a test of the last model on the samples that no run has used so far. */
@@ -102,7 +109,7 @@ final class LocalBaseline {
     Dataset fresh = lots.used(fitted, false);
     Dataset others = lots.used(fitted, true);
     if (fresh.size() > 0 && others.size() > 0) {
-      RunModel model = model(view);
+      RunModel model = TrainedModels.best(log, view);
       say.accept(
           "%s is %s your %s, and %s the others."
               .formatted(
@@ -115,66 +122,55 @@ final class LocalBaseline {
     }
   }
 
-  private void compare(RunView view, Dataset data) {
+  private void adapt(RunView view, OwnData data) {
     RunDefinition run = view.run();
-    Dataset fitted = UserError.reading("Your data do not fit " + run.id(), () -> run.fit(data));
-    Set<Long> aside =
-        IntStream.range(0, fitted.size())
-            .mapToObj(fitted::person)
-            .distinct()
-            .sorted()
-            .limit(Math.ceilDiv(fitted.people(), HELD_OUT))
-            .collect(Collectors.toSet());
-    Function<Boolean, Dataset> part =
-        isAside ->
-            fitted.subset(
-                IntStream.range(0, fitted.size())
-                    .filter(i -> aside.contains(fitted.person(i)) == isAside)
-                    .toArray());
-    Dataset test = part.apply(true);
-    RunModel model = model(view);
+    TrainedModel common = TrainedModels.of(log, run, TrainedModels.best(log, view));
+    float[] initial = Personalisation.initial(log, run);
+    Personalisation found =
+        UserError.reading(
+            "Your data cannot adapt " + run.id(),
+            () ->
+                Personalisation.of(
+                    run, common, initial, data.newest(), data.test(run), this::awaitIdle));
+    found.save(file(run));
     say.accept(
-        "%s is %s %d of your samples, which it may have trained on. A model of your other samples alone is %s them."
+        "%s, %s on %s: alone %s, together %s, adapted %s."
             .formatted(
                 run.id(),
-                score(run, model.parameters(), model.mask(), test),
-                test.size(),
-                alone(run, part.apply(false), test)));
-  }
-
-  /** The same as that of {@code coppice result}. */
-  private RunModel model(RunView view) {
-    int best = view.bestRound().map(RoundProgress::round).orElse(view.lastClosedRound());
-    return RunModels.after(best, log, view.run()).orElseThrow();
-  }
-
-  /** Trains the run's network without pruning, at the run's learning rates. */
-  private String alone(RunDefinition run, Dataset train, Dataset test) {
-    // A run with noise takes one step on all records, which would be no fair chance.
-    int steps = run.hasDifferentialPrivacy() ? 5 : run.definition().getTraining().getLocalSteps();
-    int batch = run.hasDifferentialPrivacy() ? 20 : run.definition().getTraining().getBatchSize();
-    float[] model =
-        run.continuesFrom().isPresent() ? run.initialParameters() : InitialModel.of(log, run);
-    Mask all = Mask.full(run.layout());
-    int rounds = Math.max(run.lastRound() + 1, LEAST_STEPS / steps);
-    Dataset usable = Anonymity.withoutWildValues(train);
-    BatchSequence batches = new BatchSequence(train.size(), 0, home.partner());
-    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
-    for (int round = 0; round < rounds; round++) {
-      while (!device.isIdle()) {
-        LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
-      }
-      int[] samples = batches.indices(round, steps, batch);
-      int like = (int) ((long) round * run.lastRound() / rounds);
-      double rate = run.learningRate(like);
-      all.scatterAdd(
-          trainer
-              .train(usable, samples, steps, model, all, rate, null)
-              .decayed(model, all, run.weightDecay(like))
-              .activeDelta(),
-          model);
+                found.metric(),
+                Figures.count(found.tested(), found.isUnseen() ? "test sample" : "sample"),
+                Personalisation.text(found.alone()),
+                Personalisation.text(found.together()),
+                Personalisation.text(found.adapted())));
+    if (!found.isUnseen()) {
+      say.accept(
+          "The run has trained on these samples, which flatters it. For a fair comparison, keep"
+              + " train.csv and test.csv in one directory.");
     }
-    return score(run, model, all, test);
+    say.accept(
+        "You keep the %s model: %s. Against alone: %s. Adapted against together: %s."
+            .formatted(
+                found.keepsAdapted() ? "adapted" : "common",
+                file(run),
+                Personalisation.text(found.gain()),
+                Personalisation.text(found.adaptationGain())));
+  }
+
+  private String alone(RunDefinition run, Dataset train, Dataset test) {
+    Dataset usable = Anonymity.withoutWildValues(train);
+    Datasets.Parts parts = Datasets.holdOut(usable);
+    SoloTrainer trainer =
+        Personalisation.alone(run, Personalisation.initial(log, run), this::awaitIdle);
+    Dataset judged = parts.test().size() > 0 ? parts.test() : usable;
+    float[] model =
+        trainer.finish(trainer.search(parts.train(), judged, run.learningRate(0)), usable);
+    return score(run, model, Mask.full(run.layout()), test);
+  }
+
+  private void awaitIdle() {
+    while (!device.isIdle()) {
+      LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
+    }
   }
 
   private static String score(RunDefinition run, float[] model, Mask mask, Dataset samples) {

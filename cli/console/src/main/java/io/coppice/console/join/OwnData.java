@@ -145,6 +145,16 @@ public final class OwnData {
     outline(say);
   }
 
+  /** The partner's test data, which no run trains on; empty if it has none. */
+  Optional<Dataset> test(RunDefinition run) {
+    try {
+      Datasets.Parts parts = Datasets.parts(path, run.dataSpec().label());
+      return parts.isHeldOut() ? Optional.empty() : Optional.of(parts.test());
+    } catch (DataFormatException e) {
+      return Optional.empty(); // the comparison says that it has none
+    }
+  }
+
   synchronized Dataset newest() {
     return newest;
   }

@@ -108,6 +108,7 @@ public final class TakingPart implements AutoCloseable {
     List<?> answers = answers();
     Set<String> open = Set.of();
     baseline.onNewSamples(data.newest());
+    baseline.onStart(data);
     new Readings(home).adoptEarlier(log);
     LogMemory memory = new LogMemory(home, log, this::say);
     every(Duration.ofMillis(500), () -> memory.look(this::startOver));
@@ -137,7 +138,7 @@ public final class TakingPart implements AutoCloseable {
         answers = newest;
         agent.reconsider();
       }
-      baseline.onRuns(agent.activeRunIds(), data::newest);
+      baseline.onRuns(agent.activeRunIds(), data);
     }
   }
 

@@ -1,7 +1,6 @@
 package io.coppice.console.model;
 
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.common.TextTable;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
@@ -16,6 +15,7 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.ReferenceCheck;
 import io.coppice.learning.training.StepTime;
 import io.coppice.run.user.Figures;
+import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,7 +5,6 @@ import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
 import io.coppice.console.common.LoggedModel;
-import io.coppice.console.common.TextTable;
 import io.coppice.console.predict.Frames.Frame;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.engine.KernelPolicy;
@@ -14,6 +13,7 @@ import io.coppice.learning.export.SavedModel;
 import io.coppice.learning.export.SavedModel.Answer;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.user.PlainText;
+import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -6,10 +6,10 @@ import static io.coppice.run.user.Figures.decimals;
 import static io.coppice.run.user.Figures.digits;
 
 import io.coppice.console.common.LoggedModel;
-import io.coppice.console.common.TextTable;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.Network.LayerChoice;
+import io.coppice.run.user.TextTable;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

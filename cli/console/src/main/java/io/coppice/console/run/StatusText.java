@@ -3,9 +3,9 @@ package io.coppice.console.run;
 import static io.coppice.run.user.Figures.clock;
 import static io.coppice.run.user.Figures.decimals;
 
-import io.coppice.console.common.TextTable;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.user.Figures;
+import io.coppice.run.user.TextTable;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;

@@ -1,5 +1,6 @@
 package io.coppice.experiments.demo;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.experiments.federation.DiskSpace;
@@ -145,8 +146,15 @@ public record Demo(
       federation.train(view, shares, data.link(), out);
       Summary summary = Summary.of(view);
       summary.print(view, out);
-      report.ifPresent(file -> ReportFile.write(file, summary.json(view, data.toString())));
       verify(log, defined);
+      ObjectNode json = summary.json(view, data.toString());
+      if (!data.trainBySite().isEmpty()) {
+        say("%nEach site adapts the model to its data, and trains alone for comparison ...");
+        SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
+        sites.print(out);
+        json.set("sites", sites.json());
+      }
+      report.ifPresent(file -> ReportFile.write(file, json));
       printCommands(defined);
     }
   }

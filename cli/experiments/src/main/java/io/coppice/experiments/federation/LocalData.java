@@ -2,6 +2,7 @@ package io.coppice.experiments.federation;
 
 import io.coppice.agent.DeviceLink;
 import io.coppice.learning.data.Anonymity;
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.partition.PartitionFile;
@@ -22,8 +23,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -165,6 +168,26 @@ public final class LocalData {
   /** What noise protects as one record, in a sentence. */
   public String aboutRecords() {
     return train.aboutRecords();
+  }
+
+  /** The training data of each site that is an agent, by name; none without {@code by:COLUMN}. */
+  public Map<String, Dataset> trainBySite() {
+    return sites.agents().isEmpty() ? Map.of() : bySite(train);
+  }
+
+  /** The test data likewise; none if they lack the column. */
+  public Map<String, Dataset> testBySite() {
+    try {
+      return bySite(test);
+    } catch (DataFormatException e) {
+      return Map.of();
+    }
+  }
+
+  private Map<String, Dataset> bySite(Dataset data) {
+    Map<String, Dataset> own = new LinkedHashMap<>();
+    partitioner.sites(data).forEach((site, samples) -> own.put(site, data.subset(samples)));
+    return own;
   }
 
   public Dataset test() {

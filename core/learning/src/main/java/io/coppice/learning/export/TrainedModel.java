@@ -67,6 +67,15 @@ public record TrainedModel(
     return new Predictor(architecture, loss, parameters, mask, batch, policy).calibrated(offsets);
   }
 
+  /** The model after a partner has trained it further on its own data. */
+  public TrainedModel adapted(float[] own) {
+    String warning =
+        "This model is adapted to one partner's data. Nothing protects those in it, and the run's"
+            + " proof does not cover it.";
+    return new TrainedModel(
+        run, round, maskVersion, architecture, loss, data, mask, own, warning, offsets);
+  }
+
   public ParameterLayout layout() {
     return mask.layout();
   }

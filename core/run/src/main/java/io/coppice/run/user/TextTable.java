@@ -1,6 +1,5 @@
-package io.coppice.console.common;
+package io.coppice.run.user;
 
-import io.coppice.run.user.PlainText;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Arrays;

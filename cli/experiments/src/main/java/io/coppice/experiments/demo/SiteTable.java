@@ -1,0 +1,145 @@
+package io.coppice.experiments.demo;
+
+import static io.coppice.learning.Preconditions.format;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.RunModels;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.PlainText;
+import io.coppice.run.user.TextTable;
+import io.coppice.run.view.Personalisation;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+
+/** What each site of a demo gains: its score alone, together, and with the adapted model. */
+final class SiteTable {
+
+  private final TextTable table =
+      new TextTable(
+          1,
+          "site",
+          "samples",
+          "tested",
+          "alone",
+          "together",
+          "adapted",
+          "keeps",
+          "against alone (95 % interval)");
+  private final ArrayNode json = JsonNodeFactory.instance.arrayNode();
+  private final Set<String> remarks = new LinkedHashSet<>();
+  private final Path directory;
+  private String metric;
+
+  /**
+   * Adapts the model for every site.
+   *
+   * @param directory gets the models that they keep
+   */
+  SiteTable(Log log, RunView view, LocalData data, Path directory) throws InterruptedException {
+    this.directory = directory;
+    RunDefinition run = view.run();
+    // Not the best one, which the test data have chosen.
+    TrainedModel common = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());
+    float[] initial = Personalisation.initial(log, run);
+    Map<String, Dataset> tests = data.testBySite();
+    Map<String, Dataset> sites = data.trainBySite();
+    ExecutorService threads =
+        Executors.newFixedThreadPool(
+            Runtime.getRuntime().availableProcessors(), Thread.ofPlatform().daemon().factory());
+    try {
+      Map<String, Future<Personalisation>> results = new LinkedHashMap<>();
+      sites.forEach(
+          (site, own) -> {
+            Optional<Dataset> test = Optional.ofNullable(tests.get(site));
+            results.put(
+                site,
+                threads.submit(
+                    () -> Personalisation.of(run, common, initial, own, test, () -> {})));
+          });
+      for (String site : sites.keySet()) {
+        await(site, sites.get(site).size(), results.get(site));
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  private void await(String site, int samples, Future<Personalisation> result)
+      throws InterruptedException {
+    try {
+      add(site, samples, result.get());
+    } catch (ExecutionException e) {
+      if (!(e.getCause() instanceof DataFormatException unfit)) {
+        throw new IllegalStateException(e.getCause());
+      }
+      remarks.add(PlainText.line(site + " keeps the common model. " + unfit.getMessage()));
+    }
+  }
+
+  private void add(String site, int samples, Personalisation found) {
+    metric = found.metric();
+    // The number keeps names apart that differ only in what a file name cannot have.
+    Path file =
+        directory.resolve(format("%d-%.40s.onnx", json.size() + 1, site.replaceAll("\\W+", "_")));
+    found.save(file);
+    table.row(
+        site,
+        Figures.count(samples),
+        Figures.count(found.tested()) + (found.isUnseen() ? "" : "*"),
+        Personalisation.text(found.alone()),
+        Personalisation.text(found.together()),
+        Personalisation.text(found.adapted()),
+        found.keeps(),
+        Personalisation.text(found.gain()));
+    if (!found.isUnseen()) {
+      remarks.add("* This site has no test data. Its training data flatter together and adapted.");
+    }
+    json.addObject()
+        .put("name", site)
+        .put("samples", samples)
+        .put("testSamples", found.isUnseen() ? found.tested() : 0)
+        .put("metric", metric)
+        .put("alone", number(found.alone()))
+        .put("together", number(found.together()))
+        .put("adapted", number(found.adapted()))
+        .put("keeps", found.keeps())
+        .put("kept", number(found.keepsAdapted() ? found.adapted() : found.together()))
+        .put("model", file.toString());
+  }
+
+  /** JSON has no NaN. */
+  private static Double number(double score) {
+    return Double.isFinite(score) ? score : null;
+  }
+
+  ArrayNode json() {
+    return json;
+  }
+
+  void print(PrintWriter out) {
+    if (!json.isEmpty()) {
+      out.printf("%s of each site on its own test data:%n", metric);
+      table.print(out);
+      out.printf("Sites choose without their test data. Their models are in %s.%n", directory);
+    }
+    remarks.forEach(out::println);
+  }
+}

@@ -1,0 +1,126 @@
+package io.coppice.learning.training;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.Loss;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** Scores models on the same samples, and says how certain their differences are. */
+public final class Scores {
+
+  private static final int RESAMPLES = 400;
+
+  /** The bootstrap is too sure of itself with fewer independent groups, or samples of a class. */
+  private static final int LEAST_GROUPS = 10;
+
+  private static final int LEAST_OF_CLASS = 5;
+
+  /** A confidence interval of 95 %. */
+  public record Interval(double low, double high) {}
+
+  private final Dataset samples;
+  private final Architecture network;
+  private final Loss loss;
+
+  /**
+   * @param samples as inputs of the network
+   */
+  public Scores(Dataset samples, Architecture network, Loss loss) {
+    this.samples = samples;
+    this.network = network;
+    this.loss = loss;
+  }
+
+  /** The name of the score. Higher is better. */
+  public String metric() {
+    return samples.target().isPresent() ? "R²" : network.classes() == 2 ? "AUC" : "accuracy";
+  }
+
+  /**
+   * A model's outputs, sample after sample.
+   *
+   * @param model all parameters, in layout order
+   */
+  public float[] outputs(float[] model, Mask mask) {
+    int classes = network.classes();
+    float[] outputs = new float[samples.size() * classes];
+    int batch = Evaluator.batchSize(network.stack());
+    try (Predictor predictor =
+        new Predictor(network, loss, model, mask, batch, KernelPolicy.USUAL)) {
+      for (int from = 0; from < samples.size(); from += batch) {
+        int count = Math.min(batch, samples.size() - from);
+        predictor.read(samples, from, count);
+        predictor.compute();
+        for (int i = 0; i < count * classes; i++) {
+          outputs[from * classes + i] = predictor.logit(i / classes, i % classes);
+        }
+      }
+    }
+    return outputs;
+  }
+
+  /** The score of {@link #outputs}; NaN if the samples do not define it. */
+  public double of(float[] outputs) {
+    return of(outputs, IntStream.range(0, samples.size()).toArray());
+  }
+
+  private double of(float[] outputs, int[] chosen) {
+    if (chosen.length == 0) {
+      return Double.NaN;
+    }
+    MetricsCollector collector = MetricsCollector.of(samples.subset(chosen), network.classes());
+    for (int sample : chosen) {
+      collector.add(outputs, sample * network.classes(), samples.wanted(sample));
+    }
+    return switch (collector.metrics()) {
+      case NumberMetrics numbers -> numbers.r2().orElse(Double.NaN);
+      case ClassMetrics classes ->
+          network.classes() == 2 ? classes.auc().orElse(Double.NaN) : classes.accuracy();
+    };
+  }
+
+  /**
+   * By how much one model's score exceeds another's. The paired percentile bootstrap (Efron and
+   * Tibshirani, 1993) draws whole groups, such as all rows of a patient.
+   *
+   * @return empty if the samples are too few
+   */
+  public Optional<Interval> gain(float[] outputs, float[] baseline) {
+    int[][] groups = samples.groups();
+    if (groups.length < LEAST_GROUPS || lacksClass()) {
+      return Optional.empty();
+    }
+    Random random = new Random(0);
+    double[] gains =
+        Stream.generate(
+                () ->
+                    random
+                        .ints(groups.length, 0, groups.length)
+                        .flatMap(g -> Arrays.stream(groups[g]))
+                        .toArray())
+            .limit(RESAMPLES)
+            .mapToDouble(drawn -> of(outputs, drawn) - of(baseline, drawn))
+            .filter(Double::isFinite)
+            .sorted()
+            .toArray();
+    if (gains.length < 0.95 * RESAMPLES) {
+      return Optional.empty();
+    }
+    int tail = gains.length / 40;
+    Interval found = new Interval(gains[tail], gains[gains.length - 1 - tail]);
+    // Models that agree on all of n samples may still differ on 3 / n of all others.
+    double unseen = found.low() == found.high() ? 3.0 / groups.length : 0;
+    return Optional.of(new Interval(found.low() - unseen, found.high() + unseen));
+  }
+
+  private boolean lacksClass() {
+    int second = IntStream.range(0, samples.size()).map(samples::label).sum();
+    return network.classes() == 2 && Math.min(second, samples.size() - second) < LEAST_OF_CLASS;
+  }
+}

@@ -1,0 +1,141 @@
+package io.coppice.learning.training;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.Loss;
+import java.util.Random;
+
+/** Trains on one partner's data, for as long as held-out samples show a gain. Not thread-safe. */
+/*
+ *  It tries ever longer trainings, each with a learning rate that falls to 0. Weights are pulled
+ *  towards a prior, the more the fewer samples there are. With the common model as the prior, that
+ *  is L2-SP (Li, Grandvalet and Davoine, 2018).
+ */
+public final class SoloTrainer {
+
+  private static final int BATCH = 20;
+
+  /** Between two changes of the learning rate. */
+  private static final int STEPS = 25;
+
+  private static final int SHORTEST = 2 * STEPS;
+
+  /** In steps. Those on images take much longer. */
+  private static final int LONGEST = 12_800;
+
+  private static final int LONGEST_ON_IMAGES = 3_200;
+
+  /** Few samples get 800 steps anyway. */
+  private static final int MOST_EPOCHS = 150;
+
+  /** The pull is this, divided by the number of samples. */
+  private static final double PRIOR = 15;
+
+  /**
+   * How to train.
+   *
+   * @param rate of the first step
+   */
+  public record Plan(int steps, double rate) {}
+
+  /**
+   * A plan and its result.
+   *
+   * @param loss mean on the held-out samples; infinite if the training has diverged
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  public record Trial(Plan plan, float[] model, double loss) {}
+
+  private final Architecture network;
+  private final Loss loss;
+  private final Mask mask;
+  private final float[] start;
+  private final float[] prior;
+  private final Runnable pause;
+
+  /**
+   * @param start all parameters, in layout order
+   * @param prior likewise
+   * @param pause called between steps; it may wait for more urgent work
+   */
+  public SoloTrainer(
+      Architecture network, Loss loss, Mask mask, float[] start, float[] prior, Runnable pause) {
+    this.network = network;
+    this.loss = loss;
+    this.mask = mask;
+    this.start = start;
+    this.prior = prior;
+    this.pause = pause;
+  }
+
+  /**
+   * The training with the lowest loss on held-out samples.
+   *
+   * @param rate the largest learning rate to try
+   */
+  public Trial search(Dataset train, Dataset heldOut, double rate) {
+    Trial best = trial(new Plan(SHORTEST, rate), train, heldOut);
+    int longest =
+        Math.clamp(
+            (long) MOST_EPOCHS * train.size() / BATCH,
+            16 * SHORTEST,
+            train.height() > 1 ? LONGEST_ON_IMAGES : LONGEST);
+    Trial last = best;
+    // One length without a gain may be chance, or a slow start.
+    for (int steps = 4 * SHORTEST;
+        steps <= Math.min(longest, 16 * best.plan().steps());
+        steps *= 4) {
+      last = trial(new Plan(steps, last.plan().rate()), train, heldOut);
+      best = last.loss() < best.loss() ? last : best;
+    }
+    return best;
+  }
+
+  /** Takes smaller steps if these diverge. */
+  private Trial trial(Plan plan, Dataset train, Dataset heldOut) {
+    float[] model = train(plan, train);
+    double found = loss(model, heldOut);
+    return Double.isFinite(found) || plan.rate() < 1e-4
+        ? new Trial(plan, model, found)
+        : trial(new Plan(plan.steps(), plan.rate() / 4), train, heldOut);
+  }
+
+  /** The mean loss of a model; infinite if it is no number. */
+  public double loss(float[] model, Dataset samples) {
+    try (Evaluator evaluator = new Evaluator(network, loss)) {
+      double found = evaluator.evaluate(model, mask, samples).meanLoss();
+      return Double.isNaN(found) ? Double.POSITIVE_INFINITY : found;
+    }
+  }
+
+  /** The parameters after a trial's plan on all samples, or the trial's own if that goes wrong. */
+  public float[] finish(Trial trial, Dataset all) {
+    float[] model = train(trial.plan(), all);
+    return loss(model, all) <= 2 * loss(trial.model(), all) ? model : trial.model();
+  }
+
+  private float[] train(Plan plan, Dataset samples) {
+    LocalTrainer trainer = new LocalTrainer(network, loss, BATCH);
+    Random random = new Random(0);
+    float[] model = start.clone();
+    for (int done = 0; done < plan.steps(); done += STEPS) {
+      pause.run();
+      double rate = plan.rate() * (plan.steps() - done) / plan.steps();
+      int[] batches = random.ints(STEPS * BATCH, 0, samples.size()).toArray();
+      mask.scatterAdd(
+          trainer.train(samples, batches, STEPS, model, mask, rate, null).activeDelta(), model);
+      pull(model, (float) Math.min(0.1, STEPS * rate * PRIOR / samples.size()));
+    }
+    return model;
+  }
+
+  private void pull(float[] model, float share) {
+    for (ParameterTensor weights : network.layout().prunable()) {
+      for (int i = weights.offset(); i < weights.end(); i++) {
+        model[i] += share * (prior[i] - model[i]);
+      }
+    }
+  }
+}

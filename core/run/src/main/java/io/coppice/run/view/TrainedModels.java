@@ -1,0 +1,38 @@
+package io.coppice.run.view;
+
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.RunModels;
+
+/** Turns the models in a log into ones that predict. */
+public final class TrainedModels {
+
+  private TrainedModels() {}
+
+  /**
+   * A model with its run's network and data settings.
+   *
+   * @throws IllegalArgumentException if Coppice has no layers for the network
+   */
+  public static TrainedModel of(Log log, RunDefinition run, RunModel model) {
+    return new TrainedModel(
+        run.id(),
+        model.round(),
+        model.maskVersion(),
+        run.architecture(),
+        run.loss(),
+        run.dataSpec(),
+        model.mask(),
+        model.parameters(),
+        String.join(" ", Protection.of(run, log::runs).ofModel()),
+        run.logitOffsets());
+  }
+
+  /** The model that {@code coppice result} takes, of a run with a closed round. */
+  public static RunModel best(Log log, RunView view) {
+    int best = view.bestRound().map(RoundProgress::round).orElse(view.lastClosedRound());
+    return RunModels.after(best, log, view.run()).orElseThrow();
+  }
+}
