@@ -6,7 +6,6 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.coppice.run.relay.RelayClient;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
-import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
@@ -29,9 +28,12 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.util.AttributeKey;
 import io.netty.util.ReferenceCountUtil;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.net.InetSocketAddress;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -117,12 +119,14 @@ final class Gate implements NettyServerCustomizer {
 
   private final Sessions sessions;
   private final Optional<SSLContext> tls;
+  private final Path spools;
   private final LRUCache<String, Client> clients = new LRUCache<>(20_000);
 
   /** The least recently used first, as in the pools of partners. */
   private final Set<Connection> strangers = new LinkedHashSet<>();
 
-  Gate(Sessions sessions, Optional<SSLContext> tls) {
+  Gate(Sessions sessions, Optional<SSLContext> tls, Path spools) {
+    this.spools = spools;
     this.sessions = sessions;
     this.tls = tls;
   }
@@ -178,13 +182,20 @@ final class Gate implements NettyServerCustomizer {
     private HttpRequest head;
 
     private ByteArrayOutputStream body;
+    private int received;
+
+    /** Takes the place of the body if a partner writes: that may be large and slow. */
+    private volatile Spool upload;
+
+    /** Why the disk has not taken the upload; null if it has. */
+    private volatile IOException failure;
 
     private Connection(Channel channel) {
       this.channel = channel;
       address = address(channel);
       moveTo(address);
       channel.attr(CONNECTION).set(this);
-      channel.closeFuture().addListener(_ -> leave());
+      channel.closeFuture().addListener(_ -> leave()).addListener(_ -> dropUpload());
       // A proxy that speaks TLS shares its connections among clients, so they must not wait.
       if (tls.isPresent()) {
         SSLEngine engine = tls.get().createSSLEngine();
@@ -238,6 +249,8 @@ final class Gate implements NettyServerCustomizer {
     private boolean begin(HttpRequest request) {
       head = request;
       body = new ByteArrayOutputStream();
+      received = 0;
+      failure = null;
       boolean wasStranger = client == address;
       boolean isPost = head.method() == HttpMethod.POST;
       String forwarded =
@@ -275,15 +288,26 @@ final class Gate implements NettyServerCustomizer {
 
     /** Keeps one byte more than is allowed, so {@link Request} can refuse it with a sentence. */
     private void add(ChannelHandlerContext context, HttpContent content) {
-      int most = client.pool == strangers ? Request.STRANGERS_BODY : Request.LARGEST_BODY;
-      int length = Math.min(content.content().readableBytes(), most + 1 - body.size());
+      boolean isUpload = client.pool != strangers && head.uri().startsWith("/v1/writes/");
+      int text = client.pool == strangers ? Request.STRANGERS_BODY : Request.LONGEST_TEXT;
+      int most = isUpload ? Request.LARGEST_BODY : text;
+      int length = Math.min(content.content().readableBytes(), most + 1 - received);
       if (length > 0 && !hold(length)) {
         context.close();
         return;
       }
       pay(length * UPLOAD);
-      body.writeBytes(
-          ByteBufUtil.getBytes(content.content(), content.content().readerIndex(), length));
+      received += length;
+      try {
+        if (isUpload && upload == null && failure == null) {
+          upload = new Spool(spools);
+        }
+        if (failure == null) {
+          content.content().readBytes(isUpload ? upload.end() : body, length);
+        }
+      } catch (IOException e) {
+        failure = e;
+      }
       if (content instanceof LastHttpContent) {
         FullHttpRequest whole =
             new DefaultFullHttpRequest(
@@ -296,6 +320,19 @@ final class Gate implements NettyServerCustomizer {
         body = null;
         whenDue(() -> context.fireChannelRead(whole).fireChannelReadComplete());
       }
+    }
+
+    /** The body of a partner's write. It is closed with the answer, or with the connection. */
+    Spool upload() throws IOException {
+      if (failure != null) {
+        throw failure;
+      }
+      return Optional.ofNullable(upload).orElseThrow(ClosedChannelException::new);
+    }
+
+    private void dropUpload() {
+      Optional.ofNullable(upload).ifPresent(Spool::close);
+      upload = null;
     }
 
     private void refuse(ChannelHandlerContext context) {
@@ -355,6 +392,7 @@ final class Gate implements NettyServerCustomizer {
     }
 
     private void end() {
+      dropUpload();
       synchronized (Gate.this) {
         client.bytes -= bytes;
         bytes = 0;

@@ -32,6 +32,8 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Arrays;
@@ -76,8 +78,6 @@ public final class RelayServer implements Service {
 
   /** Of a partner. A request stays open for a while after its connection is closed. */
   private static final int MOST_REQUESTS = 2 * Gate.MOST_CONNECTIONS;
-
-  private static final int MOST_PARTS = 10_000;
 
   /** Between two failures in the log. Anybody may find a request that fails. */
   private static final Duration QUIET = Duration.ofSeconds(10);
@@ -152,9 +152,12 @@ public final class RelayServer implements Service {
     this.reads = new Reads(log.cluster(), allowances::follow, failures);
     this.http = context(door).singletons(this).start();
     EmbeddedServer server = http.getBean(EmbeddedServer.class);
-    http.getBean(NettyServerCustomizer.Registry.class).register(new Gate(sessions, door.tls()));
+    // In a container, the directory for temporary files is memory.
+    Path spools = partners.directory().toAbsolutePath().getParent();
+    http.getBean(NettyServerCustomizer.Registry.class)
+        .register(new Gate(sessions, door.tls(), spools));
     String id = topicPrefix + "relay." + door.listen().getPort();
-    this.writes = new Writes(log, id, reads, allowances, failures);
+    this.writes = new Writes(log, id, new Uploads(spools), reads, allowances, failures);
     try {
       server.start();
     } catch (ServerStartupException e) {
@@ -207,6 +210,8 @@ public final class RelayServer implements Service {
         response.header("Retry-After", "1");
       }
       return response.status(refusal.status()).body(bytes(refusal.getMessage()));
+    } catch (ClosedChannelException e) {
+      return response.status(503).body(bytes("The upload has ended with its connection."));
     } catch (Wire.FormatException e) {
       return response.status(422).body(bytes(e.getMessage()));
     } catch (IOException
@@ -279,20 +284,16 @@ public final class RelayServer implements Service {
         yield out.toByteArray();
       }
       case "PUT writes" -> {
-        int part = (int) Request.number(request.word(1), MOST_PARTS);
-        writes.upload(partner, request.word(0), part, request.body(Request.LARGEST_BODY));
+        int part = (int) Request.number(request.word(1), Wire.MOST_PARTS);
+        writes.upload(partner, request.word(0), part, request.upload());
         yield bytes("Kept.");
       }
       case "POST writes" -> {
-        int parts = (int) Request.number(request.value("parts"), MOST_PARTS);
+        int parts = (int) Request.number(request.value("parts"), Wire.MOST_PARTS);
         yield bytes(
             String.valueOf(
                 writes.commit(
-                    partner,
-                    request.word(0),
-                    parts,
-                    request.body(Request.LARGEST_BODY),
-                    request.isRepeated())));
+                    partner, request.word(0), parts, request.upload(), request.isRepeated())));
       }
       default -> throw Refusal.of(404, "A relay has no '%s'.", request.route());
     };

@@ -6,6 +6,7 @@ import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.Wire;
 import io.micronaut.http.HttpRequest;
 import io.micronaut.http.server.netty.NettyHttpRequest;
+import java.io.IOException;
 import java.util.Optional;
 
 /** What a client asks for. */
@@ -69,19 +70,30 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
 
   /** Reserves memory for a large answer. */
   void expect(long answerBytes) {
-    if (!http.getChannelHandlerContext().channel().attr(Gate.CONNECTION).get().hold(answerBytes)) {
+    if (!connection().hold(answerBytes)) {
       throw Refusal.of(429, "Read the answers to your other requests first.");
     }
   }
 
-  byte[] body(int most) {
-    if (bytes.length > most) {
-      throw Refusal.of(413, "A request must have at most %d bytes.", most);
-    }
-    return bytes;
+  private Gate.Connection connection() {
+    return http.getChannelHandlerContext().channel().attr(Gate.CONNECTION).get();
+  }
+
+  /** The body of a write. */
+  Spool upload() throws IOException {
+    Spool upload = connection().upload();
+    checkSize(upload.size(), LARGEST_BODY);
+    return upload;
   }
 
   String text(int most) {
-    return new String(body(most), UTF_8);
+    checkSize(bytes.length, most);
+    return new String(bytes, UTF_8);
+  }
+
+  private static void checkSize(long size, int most) {
+    if (size > most) {
+      throw Refusal.of(413, "A request must have at most %d bytes.", most);
+    }
   }
 }

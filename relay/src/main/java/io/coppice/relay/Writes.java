@@ -1,46 +1,51 @@
 package io.coppice.relay;
 
 import io.coppice.relay.Partners.Partner;
+import io.coppice.relay.Uploads.Id;
+import io.coppice.relay.Uploads.Whole;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.Transport;
-import io.coppice.run.relay.Wire;
 import io.coppice.run.relay.Wire.Written;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
 import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.Counter;
-import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
+import java.util.function.BiFunction;
 import org.apache.kafka.common.cache.Cache;
 import org.apache.kafka.common.cache.LRUCache;
 
 /**
  * Writes for all partners. Their transactions arrive in parts. Complete ones that wait share the
- * next transaction of Kafka, so no slow upload keeps one open.
+ * next transaction of Kafka, so no slow upload keeps one open. Only complete ones are read from
+ * disk, and only as many as fit into a quarter of the heap.
  */
 final class Writes implements AutoCloseable {
 
-  /** What a partner may have uploaded without a commit: a few updates of a large network. */
-  private static final int MOST_UPLOADS = 8;
+  private static final long HEAP = Runtime.getRuntime().maxMemory();
+  private static final int BUDGET_KB = (int) (HEAP / 4 / 1024);
 
-  private static final Duration LONGEST_SILENCE = Duration.ofMinutes(5);
+  /** The records, and their copy in Kafka's client. */
+  private static final int COPIES = 2;
 
   /** Answers that are remembered, in case a client has not got them. */
   private static final int REMEMBERED = 10_000;
@@ -51,15 +56,22 @@ final class Writes implements AutoCloseable {
   private static final long TRANSACTION_BYTES = 32 << 20;
   private static final Duration POLL = Duration.ofMillis(250);
 
-  /** Whose transaction it is, and the id that the partner has given it. */
-  private record Id(String partner, String id) {}
+  /** Tells a transaction from all others, without holding its bytes. */
+  private record Mark(Place place, String key, ByteBuffer digest) {
+    static Mark of(List<Written> records) {
+      // The last record of a join is the same every time.
+      Written record =
+          records.getFirst().place().topic() == Topic.AGENTS
+              ? records.getFirst()
+              : records.getLast();
+      return new Mark(
+          record.place(), record.key(), ContentDigest.ofBytes(ByteBuffer.wrap(record.value())));
+    }
 
-  private static final class Upload {
-    private final Map<Integer, byte[]> parts = new TreeMap<>();
-    private long touched = System.nanoTime();
-
-    long bytes() {
-      return parts.values().stream().mapToLong(part -> part.length).sum();
+    boolean matches(Entry entry) {
+      return key.equals(entry.key())
+          && entry.value() != null
+          && digest.equals(ContentDigest.ofBytes(ByteBuffer.wrap(entry.value())));
     }
   }
 
@@ -77,7 +89,8 @@ final class Writes implements AutoCloseable {
   private final WriteChecks checks;
   private final Allowances allowances;
   private final Reads reads;
-  private final Map<Id, Upload> uploads = new HashMap<>();
+  private final Uploads uploads;
+  private final Semaphore budget = new Semaphore(BUDGET_KB, true);
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
   private final Supervised<Writer> writer;
 
@@ -86,7 +99,14 @@ final class Writes implements AutoCloseable {
   /**
    * @param transactionalId must be the same after a restart, and another one for each relay
    */
-  Writes(Log log, String transactionalId, Reads reads, Allowances allowances, Counter failures) {
+  Writes(
+      Log log,
+      String transactionalId,
+      Uploads uploads,
+      Reads reads,
+      Allowances allowances,
+      Counter failures) {
+    this.uploads = uploads;
     this.kafka = Transport.of(log.cluster());
     this.transactionalId = transactionalId;
     this.checks = new WriteChecks(log, reads::partitions);
@@ -105,33 +125,12 @@ final class Writes implements AutoCloseable {
   }
 
   /** Keeps a part until the commit. */
-  void upload(Partner partner, String id, int part, byte[] body) {
-    // The check may read the log, so it must not hold the lock of all partners.
-    if (!checks.isUseful(keep(partner, id, part, body))) {
-      synchronized (this) {
-        uploads.remove(new Id(partner.name(), id));
-      }
+  void upload(Partner partner, String id, int part, Spool body) throws IOException {
+    Id upload = new Id(partner.name(), id);
+    if (!checks.isUseful(uploads.keep(upload, part, body))) {
+      uploads.forget(upload);
       throw Refusal.of(413, "No run needs updates that are so large.");
     }
-  }
-
-  /** Returns the bytes of all parts. */
-  private synchronized long keep(Partner partner, String id, int part, byte[] body) {
-    forgetSilent();
-    Upload upload = uploads.computeIfAbsent(new Id(partner.name(), id), i -> new Upload());
-    upload.touched = System.nanoTime();
-    long others = uploads.keySet().stream().filter(i -> i.partner().equals(partner.name())).count();
-    if (others > MOST_UPLOADS) {
-      uploads.remove(new Id(partner.name(), id));
-      throw Refusal.of(429, "Partner %s has %d unfinished uploads.", partner.name(), MOST_UPLOADS);
-    }
-    upload.parts.put(part, body);
-    return upload.bytes();
-  }
-
-  private void forgetSilent() {
-    long oldest = System.nanoTime() - LONGEST_SILENCE.toNanos();
-    uploads.values().removeIf(upload -> upload.touched - oldest < 0);
   }
 
   /**
@@ -142,70 +141,87 @@ final class Writes implements AutoCloseable {
    * @param isRepeated whether the client has asked before
    * @return the timestamp of the last record
    */
-  long commit(Partner partner, String id, int count, byte[] last, boolean isRepeated)
-      throws InterruptedException {
+  long commit(Partner partner, String id, int count, Spool last, boolean isRepeated)
+      throws IOException, InterruptedException {
     Id commit = new Id(partner.name(), id);
+    CompletableFuture<Long> own = new CompletableFuture<>();
+    CompletableFuture<Long> first;
+    synchronized (this) {
+      first = Objects.requireNonNullElse(commits.get(commit), own);
+      commits.put(commit, first);
+    }
     try {
-      return written(partner, commit, count, last, isRepeated).get();
+      if (first == own) {
+        own.complete(write(partner, uploads.whole(commit, count, last), isRepeated));
+      }
+      long timestamp = first.get();
+      uploads.forget(commit);
+      return timestamp;
     } catch (ExecutionException e) {
-      synchronized (this) {
-        commits.remove(commit);
-      }
       throw Refusal.of(503, "The log cannot be written now: %s", e.getCause().getMessage());
-    }
-  }
-
-  private CompletableFuture<Long> written(
-      Partner partner, Id id, int count, byte[] last, boolean isRepeated) {
-    CompletableFuture<Long> before;
-    byte[] all;
-    synchronized (this) {
-      before = commits.get(id);
-      all = before == null ? assemble(id, count, last) : last;
-    }
-    if (before != null) {
-      return before;
-    }
-    List<Written> records = Wire.written(all);
-    Map<Allowances.Writer, Long> bytes = checks.check(partner, records);
-    Commit commit = new Commit(records, new CompletableFuture<>());
-    synchronized (this) {
-      before = commits.get(id); // the client may have asked twice at once
-      if (before != null) {
-        return before;
+    } finally {
+      if (first == own && !own.isDone()) {
+        synchronized (this) {
+          commits.remove(commit);
+        }
+        own.completeExceptionally(new IOException("the same commit has just failed."));
       }
-      allowances.take(bytes);
-      commits.put(id, commit.done());
-      uploads.remove(id);
     }
-    commit
-        .done()
-        .whenComplete((_, failure) -> allowances.giveBack(failure == null ? Map.of() : bytes));
-    try {
-      Optional<Entry> found = isRepeated ? find(partner, records) : Optional.empty();
-      found.ifPresentOrElse(
-          entry -> commit.done().complete(entry.timestamp()), () -> waiting.add(commit));
-    } catch (ExecutionException | InterruptedException | RuntimeException e) {
-      commit.done().completeExceptionally(e);
-    }
-    return commit.done();
   }
 
-  private byte[] assemble(Id id, int count, byte[] last) {
-    Map<Integer, byte[]> parts =
-        Optional.ofNullable(uploads.get(id)).map(upload -> upload.parts).orElse(Map.of());
-    String missing =
-        IntStream.range(0, count - 1)
-            .filter(part -> !parts.containsKey(part))
-            .mapToObj(Integer::toString)
-            .collect(Collectors.joining(", "));
-    if (!missing.isEmpty()) {
-      throw Refusal.of(409, "Parts are missing: %s.", missing);
+  private long write(Partner partner, Whole whole, boolean isRepeated)
+      throws IOException, InterruptedException, ExecutionException {
+    if (isRepeated) {
+      // The search waits for the partner's other requests, so it must hold none of the budget.
+      Mark mark =
+          inMemory(
+              partner,
+              whole,
+              (records, bytes) -> {
+                allowances.giveBack(bytes);
+                return CompletableFuture.completedFuture(Mark.of(records));
+              });
+      Optional<Entry> found = find(partner, mark);
+      if (found.isPresent()) {
+        return found.get().timestamp();
+      }
     }
-    ByteArrayOutputStream all = new ByteArrayOutputStream();
-    parts.values().forEach(all::writeBytes);
-    all.writeBytes(last);
-    return all.toByteArray();
+    return inMemory(
+        partner,
+        whole,
+        (records, bytes) -> {
+          Commit commit = new Commit(records, new CompletableFuture<>());
+          waiting.add(commit);
+          return commit
+              .done()
+              .whenComplete(
+                  (_, failure) -> allowances.giveBack(failure == null ? Map.of() : bytes));
+        });
+  }
+
+  /** Waits for memory. Then it reads, checks and counts the records, and keeps them for a task. */
+  private <V> V inMemory(
+      Partner partner,
+      Whole whole,
+      BiFunction<List<Written>, Map<Allowances.Writer, Long>, Future<V>> task)
+      throws IOException, InterruptedException, ExecutionException {
+    if (whole.bytes() > HEAP / 2) {
+      throw Refusal.of(
+          413,
+          "An update of %s needs a relay with more memory than %s: tell the operator.",
+          Figures.bytes(whole.bytes()),
+          Figures.bytes(HEAP));
+    }
+    int share = Math.clamp(COPIES * whole.bytes() / 1024, 1, BUDGET_KB);
+    budget.acquire(share);
+    try {
+      List<Written> records = whole.read();
+      Map<Allowances.Writer, Long> bytes = checks.check(partner, records);
+      allowances.take(bytes);
+      return task.apply(records, bytes).get();
+    } finally {
+      budget.release(share);
+    }
   }
 
   /** Writes what waits. A new one aborts the transaction that the old one has left open. */
@@ -244,7 +260,7 @@ final class Writes implements AutoCloseable {
             .forEach(record -> sink.send(record.place(), record.key(), record.value()));
         long timestamp = sink.commit();
         batch.forEach(commit -> commit.done().complete(timestamp));
-      } catch (RuntimeException e) {
+      } catch (RuntimeException | Error e) {
         batch.forEach(commit -> commit.done().completeExceptionally(e));
         throw e;
       }
@@ -252,14 +268,11 @@ final class Writes implements AutoCloseable {
   }
 
   /** Finds a transaction that was written before the relay or its writer started over. */
-  private Optional<Entry> find(Partner partner, List<Written> records)
+  private Optional<Entry> find(Partner partner, Mark record)
       throws ExecutionException, InterruptedException {
     Commit nothing = new Commit(List.of(), new CompletableFuture<>());
     waiting.add(nothing);
     nothing.done().get(); // now the writer has ended what an earlier one left open
-    // The last record of a join is the same every time.
-    Written record =
-        records.getFirst().place().topic() == Topic.AGENTS ? records.getFirst() : records.getLast();
     List<Place> place = List.of(record.place());
     Map<Place, Long> next =
         reads.offsets(partner, place, System.currentTimeMillis() - REPEATS.toMillis());
@@ -267,7 +280,7 @@ final class Writes implements AutoCloseable {
     while (next.get(record.place()) < end.get(record.place())) {
       RecordSource.Fetched fetched = reads.fetch(partner, next, POLL);
       for (Entry entry : fetched.entries()) {
-        if (record.key().equals(entry.key()) && Arrays.equals(record.value(), entry.value())) {
+        if (record.matches(entry)) {
           return Optional.of(entry);
         }
       }
@@ -279,5 +292,6 @@ final class Writes implements AutoCloseable {
   @Override
   public void close() {
     writer.close();
+    uploads.close();
   }
 }

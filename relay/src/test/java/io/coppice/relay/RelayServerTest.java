@@ -47,6 +47,7 @@ import io.coppice.service.ClusterOptions;
 import io.coppice.testing.Definitions;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
@@ -663,6 +664,65 @@ class RelayServerTest {
     List<LogReader.Entry> joins = new ArrayList<>();
     kafka.read(run, Topic.AGENTS, run.since(), joins::add);
     assertThat(joins).hasSize(2);
+  }
+
+  @Test
+  void shortestTryOfAPartCountsInAnyOrder() throws Exception {
+    String login = login(join("shrinker"));
+    String body = new String(Commits.body(shard("shrinker", 0, 4000)), ISO_8859_1);
+    for (int length : new int[] {3000, 1000, 2000}) {
+      ask(request("PUT /v1/writes/a/0", body.substring(0, length), login));
+    }
+    ask(request("PUT /v1/writes/a/1", body.substring(1000, 1500), login)); // overtook the commit
+    assertThat(ask(request("POST /v1/writes/a?parts=2", body.substring(1000), login)))
+        .startsWith("200");
+    assertThat(ask(request("POST /v1/writes/b?parts=2", "", login)))
+        .isEqualTo("409 Part 0 is missing.");
+  }
+
+  @Test
+  void unfinishedUploadsTakeNoHeapAndHoldUpNobody() throws Exception {
+    String part = "x".repeat(800_000);
+    List<Line> lines = new ArrayList<>();
+    long before = usedHeap();
+    for (int partner = 0; partner < 5; partner++) {
+      String login = login(join("dawdler-" + partner));
+      for (int upload = 0; upload < 8; upload++) {
+        Line line = new Line(coalition, Line.newAddress());
+        assertThat(line.send(request("PUT /v1/writes/" + upload + "/0", part, login)).answer())
+            .startsWith("200");
+        String last = request("POST /v1/writes/" + upload + "?parts=2", part, login);
+        lines.add(line.send(last.substring(0, last.length() - 1)));
+      }
+    }
+    assertThat(commit(login(join("brisk")), shard("brisk", 0, 800_000))).startsWith("200");
+    assertThat(usedHeap() - before).as("for uploads of 64 MB").isLessThan(20_000_000);
+    for (Line line : lines) {
+      line.close();
+    }
+  }
+
+  private static long usedHeap() {
+    System.gc();
+    return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+  }
+
+  @Test
+  void partnerCannotFillTheDiskWithUploads(@TempDir Path spools) throws Exception {
+    try (Uploads uploads = new Uploads(spools);
+        Spool empty = new Spool(spools)) {
+      int parts = Wire.PART_BYTES / Wire.LEAST_PART_BYTES;
+      for (int upload = 0; upload < Uploads.MOST; upload++) {
+        for (int part = 0; part < (upload < Uploads.MOST_LARGE ? 2 * parts : parts); part++) {
+          uploads.keep(new Uploads.Id("filler", "" + upload), part, empty);
+        }
+      }
+      assertThatThrownBy(() -> uploads.keep(new Uploads.Id("filler", "99"), parts, empty))
+          .hasMessage("Partner filler has 8 unfinished uploads.");
+      assertThatThrownBy(() -> uploads.keep(new Uploads.Id("filler", "new"), 0, empty))
+          .hasMessage("Partner filler has 100 unfinished uploads.");
+      assertThat(uploads.keep(new Uploads.Id("other", "new"), 0, empty)).isPositive();
+    }
   }
 
   @Test

@@ -6,11 +6,15 @@ import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.schemas.Topic;
+import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.UTFDataFormatException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -24,8 +28,17 @@ public final class Wire {
   /** Some servers and proxies refuse bodies of more than 1 MiB. */
   public static final int PART_BYTES = 900 << 10;
 
+  /** Below this, headers and round trips cost more than a broken part. */
+  public static final int LEAST_PART_BYTES = 8 << 10;
+
+  /** Of a transaction. */
+  public static final int MOST_PARTS = 10_000;
+
   /** The relay answers sooner if there are records. Some proxies cut connections after 30 s. */
   public static final int LONGEST_WAIT_SECONDS = 20;
+
+  /** Of a transaction. Tiny records take many times their bytes in memory. */
+  private static final int MOST_RECORDS = 200_000;
 
   private static final int NULL = -1;
 
@@ -133,10 +146,11 @@ public final class Wire {
     out.flush();
   }
 
-  public static List<Written> written(byte[] body) {
+  public static List<Written> written(InputStream body) throws IOException {
     List<Written> records = new ArrayList<>();
-    try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(body))) {
-      while (in.available() > 0) {
+    try (DataInputStream in = new DataInputStream(new BufferedInputStream(body))) {
+      for (in.mark(1); in.read() >= 0; in.mark(1)) {
+        in.reset();
         Place place = place(in.readUTF());
         byte[] key = readBytes(in);
         byte[] value = readBytes(in);
@@ -144,9 +158,13 @@ public final class Wire {
           throw new FormatException("A record needs a key and a value.", null);
         }
         records.add(new Written(place, new String(key, UTF_8), value));
+        if (records.size() > MOST_RECORDS) {
+          throw new FormatException(
+              "A transaction must have at most " + MOST_RECORDS + " records.", null);
+        }
       }
       return records;
-    } catch (IOException e) {
+    } catch (EOFException | UTFDataFormatException e) {
       throw new FormatException("The parts are not a list of records.", e);
     }
   }
@@ -163,9 +181,10 @@ public final class Wire {
     if (length == NULL) {
       return null;
     }
-    if (length < 0 || length > in.available()) {
-      throw new IOException("a length of " + length + " where " + in.available() + " are left");
+    byte[] bytes = in.readNBytes(Math.max(0, length)); // takes memory only for what is there
+    if (bytes.length != length) {
+      throw new EOFException("a length of " + length + " where " + bytes.length + " are left");
     }
-    return in.readNBytes(length);
+    return bytes;
   }
 }

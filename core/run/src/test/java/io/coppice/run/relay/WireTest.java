@@ -9,6 +9,7 @@ import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.relay.Wire.FormatException;
 import io.coppice.run.relay.Wire.Written;
 import io.coppice.schemas.Topic;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Arrays;
@@ -43,13 +44,14 @@ class WireTest {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     Wire.write(new Written(ROUNDS, "run", new byte[100]), out);
     byte[] whole = out.toByteArray();
-    assertThat(Wire.written(whole))
+    assertThat(Wire.written(new ByteArrayInputStream(whole)))
         .singleElement()
         .usingRecursiveComparison()
         .isEqualTo(new Written(ROUNDS, "run", new byte[100]));
     for (int length = 1; length < whole.length; length++) {
       byte[] part = Arrays.copyOf(whole, length);
-      assertThatThrownBy(() -> Wire.written(part)).isInstanceOf(FormatException.class);
+      assertThatThrownBy(() -> Wire.written(new ByteArrayInputStream(part)))
+          .isInstanceOf(FormatException.class);
     }
   }
 
