@@ -9,7 +9,7 @@
 name: coppice
 
 x-service: &service
-  restart: on-failure:5
+  restart: unless-stopped
   init: true
   read_only: true
   tmpfs: ["/tmp:exec,size=64m,mode=1777"]
@@ -167,6 +167,7 @@ services:
       dockerfile: deploy/docker/Dockerfile
       args: {WARM_UP: "${COPPICE_WARM_UP:-false}"}
     depends_on: []
+    restart: on-failure:5
     command: [keys, trial, --out, partners, --slots, slots, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
     volumes: ["partners:/var/lib/coppice/partners", "slots:/var/lib/coppice/slots"]
     mem_limit: 256m
@@ -219,6 +220,7 @@ services:
   # Starts the run of deploy/docker/run.yaml, or says that it exists or is finished, and ends.
   run:
     <<: *program
+    restart: on-failure
     command: [run, start, --file, /etc/coppice/run.yaml, --if-absent]
     environment: *settings
     volumes: ["./deploy/docker/run.yaml:/etc/coppice/run.yaml:ro", "partners:/etc/coppice/partners:ro"]
@@ -256,6 +258,7 @@ services:
   coppice:
     <<: *program
     profiles: [commands]
+    restart: "no"
     depends_on: []
     environment: *settings
     user: *operator

@@ -35,7 +35,7 @@ x-environment: &environment
 
 x-broker: &broker
   image: apache/kafka:4.3.1
-  restart: on-failure:5
+  restart: unless-stopped
   init: true
   read_only: true
   tmpfs:
