@@ -122,7 +122,7 @@ class Partner:
         self.vouch(relay)
         self._write_properties(proxy)
         write_secret(self.directory / "invitation", invitation.content)  # then 'coppice join' needs no argument
-        return Log(relay)
+        return Log(relay, self.directory)
 
     def vouch(self, relay: Relay, again: bool = False) -> None:
         """Vouches for the agent for a year, unless it has done so today."""

@@ -42,7 +42,7 @@ class RelayedLog:
         assert isinstance(key, Ed25519PrivateKey)
         self.log = Log(Relay(
             properties["bootstrap.servers"], properties["relay.partner"], key, properties.get("relay.certificate"),
-            properties.get("relay.proxy")))
+            properties.get("relay.proxy")), directory)
 
         entries = self.log.read(self.log.offsets(self.log.places("runs"), START))
         self.found = {entry.key: read_run(self.log, entry) for entry in sorted(entries, key=lambda e: e.timestamp)}
@@ -51,7 +51,7 @@ class RelayedLog:
         return [run.definition for run in self.found.values()]
 
     def records(self, run: str, topic: str) -> Iterator[Record]:
-        for entry in self.log.read(self.log.offsets(self.log.places(topic), self.found[run].since)):
+        for entry in self.log.read(self.log.offsets(self.log.places(topic), self.found[run].since), run):
             if entry.key.split("/")[0] == run:
                 yield self.log.decode(entry)
 

@@ -2,7 +2,10 @@
 
 import base64
 import contextlib
+import hashlib
 import http.client
+import io
+import itertools
 import os
 import re
 import ssl
@@ -12,16 +15,18 @@ import time
 import urllib.parse
 import urllib.request
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from coppice.record_cache import RecordCache
 from coppice.records import Record, Schema, digest, text
 from coppice.refused import Refused
 
 WAIT = 20  # seconds that the relay waits for new records; some proxies cut silent connections after 30
-ANSWER = 30  # seconds for any answer
+SILENCE, LONGEST_SILENCE = 15, 60  # seconds; only silence ends a request, and the next tries wait longer
 FIRST_ANSWER = 5  # seconds for the very first attempt: a firewall may drop it without a word
 REUSE = 10  # seconds for which an idle connection is used again: a firewall may forget it without a word
 PATIENCE = 120  # seconds that a relay may be away; restarting it takes a few
@@ -30,6 +35,11 @@ MOST_LOGINS = 5
 USUAL_PROXY_PORT = 3128
 FIRST_PAUSE, LONGEST_PAUSE = 0.125, 8  # seconds between attempts
 PART_BYTES = 900 << 10  # some servers refuse bodies of more than 1 MiB
+LEAST_PART_BYTES = 8 << 10
+PART_SECONDS = 5  # what a part should take on the link
+MOST_PARTS, MOST_VALUES = 10_000, 200
+LONGEST_INLINE = 1 << 10  # an index only names longer values
+NAMED = -2  # in place of a length: the length and the SHA-256 of the value follow
 MISSING_PARTS = 409
 START, END = 0, 2**63 - 1  # times, for offsets
 
@@ -42,9 +52,17 @@ class RelayError(Refused):
         self.status = status
 
 
-@dataclass(frozen=True)
+Attempt = tuple[str, str, bytes, bool]  # method, path, body, and whether the relay may have done it already
+Arrived = Callable[[int], None]  # is told the bytes of an answer so far
+
+
+class BrokenError(Exception):
+    """An answer broke off. Its start is the argument."""
+
+
+@dataclass
 class Entry:
-    """A record of the log, still encoded."""
+    """A record of the log, still encoded. If an index only names its value, that is shorter than its length."""
 
     topic: str
     partition: int
@@ -52,6 +70,31 @@ class Entry:
     timestamp: int
     key: str
     value: bytes
+    length: int = 0
+    digest: str = ""
+
+    @property
+    def place(self) -> str:
+        return f"{self.topic}-{self.partition}"
+
+
+class Progress:
+    """Tells what a slow transfer is, and how long it may take."""
+
+    def __init__(self, what: str, total: int) -> None:
+        self.what = what
+        self.total = total
+        self.done = 0  # by earlier requests
+        self.start = time.monotonic()
+        self.due = 10.0
+
+    def reached(self, more: int) -> None:
+        passed, done = time.monotonic() - self.start, self.done + more
+        if passed >= self.due and 0 < done < self.total:
+            self.due = passed + 60
+            print(
+                f"{self.what}: {done / 1000:,.0f} kB of {self.total / 1000:,.0f} kB at {done / passed / 125:.0f}"
+                f" kbit/s, about {(self.total - done) * passed / done:.0f} s left.", flush=True)
 
 
 class Relay:
@@ -76,20 +119,29 @@ class Relay:
             self.tls.load_verify_locations(cadata=base64.b64decode(certificate))
         self.idle: list[tuple[int, float, http.client.HTTPConnection]] = []  # each with its last process and time
 
-    def ask(
-            self, method: str, path: str, body: bytes = b"", wait: float = 0, patience: float = PATIENCE,
-            repeated: bool = False,
-    ) -> bytes:
+    def ask(self, method: str, path: str, body: bytes = b"", wait: float = 0, patience: float = PATIENCE) -> bytes:
         """Asks as a partner."""
+        return self.attempt(lambda: (method, path, body, False), wait, patience)
+
+    def download(self, path: str, wait: float = 0, arrived: Arrived = lambda _: None) -> tuple[bytes, bool]:
+        """Asks until at least the start of an answer has arrived. Also returns whether it is whole."""
+        try:
+            return self.attempt(lambda: ("GET", path, b"", False), wait, FOREVER, arrived), True
+        except BrokenError as e:
+            return e.args[0], False
+
+    def attempt(
+            self, tries: Callable[[], Attempt], wait: float, patience: float, arrived: Arrived | None = None) -> bytes:
+        """Asks as a partner. Each try may be another request."""
         token = self.token or self._login(None)
         try:
-            return self._answer(method, path, body, token, wait, patience, repeated)
+            return self._answer(tries, token, wait, patience, arrived)
         except LoginError:
-            return self._answer(method, path, body, self._login(token), wait, patience, repeated)
+            return self._answer(tries, self._login(token), wait, patience, arrived)
 
     def ask_as_stranger(self, method: str, path: str, body: bytes = b"") -> str:
         """Asks without a login."""
-        return self._answer(method, path, body, "", 0, PATIENCE, False).decode()
+        return self._answer(lambda: (method, path, body, False), "", 0, PATIENCE, None).decode()
 
     def _login(self, expired: str | None) -> str:
         for _ in range(MOST_LOGINS - 1):
@@ -108,23 +160,26 @@ class Relay:
             return self.token
 
     def _answer(
-            self, method: str, path: str, body: bytes, token: str, wait: float, patience: float, repeated: bool,
+            self, tries: Callable[[], Attempt], token: str, wait: float, patience: float, arrived: Arrived | None,
     ) -> bytes:
         give_up = time.monotonic() + max(patience, self.patience)
-        pause = FIRST_PAUSE
+        pause, silence = FIRST_PAUSE, SILENCE
         while True:
             if self.is_closed:
                 raise RelayError(0, f"The connection to {self.address} is closed.")
             headers = {
                 "Authorization": "Bearer " + token, "Content-Type": "application/octet-stream", "User-Agent": "Coppice"}
-            if repeated:
+            method, path, body, repeated = tries()
+            if repeated or pause > FIRST_PAUSE:
                 headers["Coppice-Repeated"] = "true"
             is_first = not self.was_reached and pause == FIRST_PAUSE
             try:
-                with self._connection(FIRST_ANSWER if is_first else ANSWER + wait) as connection:
+                with self._connection(FIRST_ANSWER if is_first else silence + wait) as connection:
                     connection.request(method, path, body or None, headers)
-                    answer = connection.getresponse()
-                    content = answer.read()
+                    line = connection.sock
+                    with connection.getresponse() as answer:
+                        line.settimeout(silence)
+                        content = receive(answer, arrived if answer.status == 200 else None)
                 if answer.status == 200:
                     self.was_reached = True
                     return content
@@ -135,13 +190,14 @@ class Relay:
             except (OSError, http.client.HTTPException) as e:
                 self._fail_if_lasting(e)
                 why = str(e)
+                if isinstance(e, TimeoutError):
+                    silence = min(2 * silence, LONGEST_SILENCE)
             if time.monotonic() + pause > give_up:
                 raise RelayError(0, self._silence(why))
             if is_first or pause == LONGEST_PAUSE / 2:
                 print(f"{self._silence(why)} Trying again.", flush=True)
             time.sleep(pause)
             pause = min(2 * pause, LONGEST_PAUSE)
-            repeated = True
 
     @contextlib.contextmanager
     def _connection(self, timeout: float) -> Iterator[http.client.HTTPConnection]:
@@ -201,6 +257,24 @@ class Relay:
             raise RelayError(0, f"The proxy does not allow connections to {self.address}: ask who runs it.") from None
 
 
+def receive(answer: http.client.HTTPResponse, arrived: Arrived | None) -> bytes:
+    """Reads a body. Only with a listener is the start of a broken one of use."""
+    if not arrived:
+        return answer.read()
+    content = bytearray()
+    try:
+        while piece := answer.read1(1 << 16):
+            content += piece
+            arrived(len(content))
+        if answer.length:
+            raise http.client.IncompleteRead(b"", answer.length)
+    except (OSError, http.client.HTTPException):
+        if content:
+            raise BrokenError(bytes(content)) from None
+        raise
+    return bytes(content)
+
+
 def read_proxy(address: str) -> tuple[str, dict[str, str]]:
     """A proxy's host:port, and the header with its password."""
     parts = re.fullmatch(r"(?:https?://)?(?:((?!\w+://).*)@)?([\w.-]+|\[[\w:.]+])(?::(\d{1,5}))?(?:/[^@]*)?", address)
@@ -218,7 +292,10 @@ class LoginError(RelayError):
 class Log:
     """Reads and writes records through a relay. A place is a partition, such as rounds-1."""
 
-    def __init__(self, relay: Relay) -> None:
+    def __init__(self, relay: Relay, home: Path) -> None:
+        self.cache = RecordCache(home)
+        self.part_bytes = 2 * LEAST_PART_BYTES  # follows the link
+        self.has_index = True  # older relays send whole records, also those of other runs
         self.relay = relay
         self.schemas: dict[int, Schema] = {}
         self.own_schemas: dict[str, Schema] = {}
@@ -233,19 +310,78 @@ class Log:
         answer = self.relay.ask("GET", f"/v1/offsets?at={','.join(places)}&since={since}")
         return offsets(answer.decode())
 
-    def fetch(self, positions: dict[str, int], wait: float = WAIT) -> tuple[list[Entry], dict[str, int]]:
-        """The next records, and where to read on. Waits if there are none."""
-        at = ",".join(f"{place}@{offset}" for place, offset in positions.items())
-        answer = self.relay.ask("GET", f"/v1/records?from={at}&wait={wait:.0f}", wait=wait, patience=FOREVER)
-        size = int.from_bytes(answer[:2], "big")
-        following = offsets(answer[2:2 + size].decode())
-        return list(entries(answer, 2 + size, list(following))), following
+    def newest(self, places: list[str], since: int, run: str) -> dict[str, int]:
+        """Like offsets, but may skip records whose keys come again, as compaction does."""
+        positions, ends = self.offsets(places, since), self.offsets(places, END)
+        last: dict[str, dict[str, int]] = {place: {} for place in places}
+        while self.has_index and any(positions[place] < end for place, end in ends.items()):
+            found, positions = self._index(positions, 1, run)
+            for entry in found:
+                if entry.offset < ends[entry.place]:
+                    last[entry.place][entry.key] = entry.offset
+        return {place: min(last[place].values(), default=min(positions[place], ends[place])) for place in places}
 
-    def read(self, positions: dict[str, int]) -> Iterator[Entry]:
+    def fetch(self, positions: dict[str, int], wait: float = WAIT, run: str = "") -> tuple[list[Entry], dict[str, int]]:
+        """The next records, and where to read on. Waits if there are none. With a run, others may be left out."""
+        found, following = self._index(positions, wait, run)
+        for entry in found:
+            if entry.digest:
+                entry.value = self.cache.read(entry.digest, entry.length)
+        missing = [entry for entry in found if len(entry.value) < entry.length]
+        return (found, following) if self._download(missing) else ([], positions)
+
+    def _index(self, positions: dict[str, int], wait: float, run: str) -> tuple[list[Entry], dict[str, int]]:
+        at = ",".join(f"{place}@{offset}" for place, offset in positions.items())
+        route, only = "index" if self.has_index else "records", f"&run={run}" if run else ""
+        try:
+            answer, is_whole = self.relay.download(f"/v1/{route}?from={at}&wait={wait:.0f}{only}", wait)
+        except RelayError as e:
+            if e.status != 404 or route == "records":
+                raise
+            self.has_index = False
+            return [], positions
+        found: list[Entry] = []
+        try:
+            size, = struct.unpack_from(">H", answer)
+            following = offsets(struct.unpack_from(f"{size}s", answer, 2)[0].decode())
+            found.extend(entries(answer, 2 + size, list(following)))
+        except struct.error:
+            if is_whole:
+                raise RelayError(0, "The relay's answer is not a list of records.") from None
+            following = positions | {entry.place: entry.offset + 1 for entry in found}
+        return found, following
+
+    def _download(self, missing: list[Entry]) -> bool:
+        """Completes the values. Returns False if the log has lost one since it made the index."""
+        topics = ", ".join(sorted({entry.topic for entry in missing}))
+        progress = Progress(f"Receiving {topics}", sum(entry.length - len(entry.value) for entry in missing))
+        wrong = set()
+        while missing:
+            asked = [missing[0], *itertools.takewhile(lambda entry: not entry.value, missing[1:MOST_VALUES])]
+            at = ",".join(f"{entry.place}@{entry.offset}" for entry in asked)
+            answer, _ = self.relay.download(f"/v1/values?at={at}&skip={len(asked[0].value)}", 0, progress.reached)
+            if not answer:
+                return False
+            progress.done += len(answer)
+            rest = io.BytesIO(answer)
+            for entry in asked:
+                if rest.tell() == len(answer):
+                    break
+                entry.value += rest.read(entry.length - len(entry.value))
+                if len(entry.value) == entry.length and hashlib.sha256(entry.value).hexdigest() != entry.digest:
+                    if (where := f"{entry.place}@{entry.offset}") in wrong:
+                        raise RelayError(0, f"The relay sends another record for {where} than it has announced.")
+                    wrong.add(where)
+                    entry.value = b""  # its start may be from a damaged file
+                self.cache.write(entry.digest, entry.value)
+            missing = [entry for entry in missing if len(entry.value) < entry.length]
+        return True
+
+    def read(self, positions: dict[str, int], run: str = "") -> Iterator[Entry]:
         """All records that are there now."""
         ends = self.offsets(list(positions), END)
         while any(positions[place] < end for place, end in ends.items()):
-            found, positions = self.fetch(positions, 1)
+            found, positions = self.fetch(positions, 1, run)
             yield from found
 
     def schema_of(self, value: bytes) -> Schema:
@@ -276,22 +412,53 @@ class Log:
 
     def write(self, records: list[tuple[str, str, Record]]) -> int:
         """Writes all records, or none. Each has a place and a key. Returns their bytes."""
-        body = b"".join(
-            packed(place, key, self.own_schema(place.rsplit("-", 1)[0]).encode(record))
-            for place, key, record in records)
-        parts = [body[start:start + PART_BYTES] for start in range(0, len(body), PART_BYTES)]
-        path = f"/v1/writes/{uuid.uuid4()}"
+        values = [self.own_schema(place.rsplit("-", 1)[0]).encode(record) for place, _, record in records]
+        body = b"".join(packed(place, key, value) for (place, key, _), value in zip(records, values, strict=True))
         for upload in range(PATIENCE):  # a relay that restarts forgets the parts
-            for number, part in enumerate(parts[:-1]):
-                self.relay.ask("PUT", f"{path}/{number}", part, patience=FOREVER)
             try:
-                self.relay.ask(
-                    "POST", f"{path}?parts={len(parts)}", parts[-1], patience=FOREVER, repeated=upload > 0)
+                Upload(self, body, upload > 0).send(records[0][0].rsplit("-", 1)[0])
+                for value in values:
+                    if len(value) > LONGEST_INLINE:
+                        self.cache.write(hashlib.sha256(value).hexdigest(), value)
                 return len(body)
             except RelayError as e:
                 if e.status != MISSING_PARTS:
                     raise
         raise RelayError(0, f"The relay at {self.relay.address} loses what it gets.")
+
+
+class Upload:
+    """A transaction on its way, in parts of a few seconds. The last part commits."""
+
+    def __init__(self, log: Log, body: bytes, has_tried_commit: bool) -> None:
+        self.log = log
+        self.body = body
+        self.has_tried_commit = has_tried_commit
+        self.path = f"/v1/writes/{uuid.uuid4()}"
+        self.parts = self.sent = 0  # what the relay has
+        self.length = 0  # of the last try of the next part
+        self.start = 0.0
+
+    def send(self, topic: str) -> None:
+        progress = Progress(f"Sending {topic}", len(self.body))
+        while self.sent < len(self.body):
+            self.log.relay.attempt(self._next_try, PART_SECONDS, FOREVER)
+            fitting = PART_SECONDS / max(time.monotonic() - self.start, PART_SECONDS / 8)
+            if self.length >= self.log.part_bytes or fitting < 1:  # a short rest says little about the link
+                self.log.part_bytes = int(self.length * fitting)
+            self.parts, self.sent, self.length = self.parts + 1, self.sent + self.length, 0
+            progress.reached(self.sent)
+
+    def _next_try(self) -> Attempt:
+        """A part shrinks with each try, and the relay keeps the shortest."""
+        size = self.length // 4 if self.length else self.log.part_bytes
+        self.log.part_bytes = size = min(PART_BYTES, max(size, LEAST_PART_BYTES, 2 * len(self.body) // MOST_PARTS))
+        part = self.body[self.sent:self.sent + size]
+        self.length, self.start = len(part), time.monotonic()
+        if self.sent + len(part) < len(self.body):
+            return "PUT", f"{self.path}/{self.parts}", part, False
+        repeated, self.has_tried_commit = self.has_tried_commit, True
+        return "POST", f"{self.path}?parts={self.parts + 1}", part, repeated
 
 
 def offsets(answer: str) -> dict[str, int]:
@@ -308,10 +475,12 @@ def entries(answer: bytes, at: int, places: list[str]) -> Iterator[Entry]:
         at += 24
         key, at = answer[at:at + max(key_size, 0)], at + max(key_size, 0)
         size, = struct.unpack_from(">i", answer, at)
-        value, at = answer[at + 4:at + 4 + max(size, 0)], at + 4 + max(size, 0)
+        length, named = struct.unpack_from(">i32s", answer, at + 4) if size == NAMED else (size, b"")
+        value, = struct.unpack_from(f"{max(size, 0)}s", answer, at + 4)
+        at += 4 + (36 if named else len(value))
         topic, partition = places[place].rsplit("-", 1)
-        if size >= 0 and key_size >= 0:  # a deleted record has no value
-            yield Entry(topic, int(partition), offset, timestamp, key.decode(), value)
+        if length >= 0 and key_size >= 0:  # a deleted record has no value
+            yield Entry(topic, int(partition), offset, timestamp, key.decode(), value, length, named.hex())
 
 
 def packed(place: str, key: str, value: bytes) -> bytes:

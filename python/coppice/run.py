@@ -162,7 +162,9 @@ class Follower:
         self.finished: Record | None = None
         self.final_ends: dict[str, int] = {}  # all records of a finished run are before these
         self.bytes_read = 0  # of models and masks
+        newest = log.newest(log.places("checkpoints"), run.since, run.id)
         self.follow([run.place("rounds"), run.place("masks"), *log.places("checkpoints")])
+        self.positions |= newest
 
     def follow(self, places: list[str]) -> None:
         self.positions |= self.log.offsets(places, self.run.since)
@@ -177,7 +179,7 @@ class Follower:
 
     def poll(self, wait: float = WAIT) -> None:
         """Reads and folds new records. Waits if there are none."""
-        entries, self.positions = self.log.fetch(self.positions, wait if self.is_at_end() else 1)
+        entries, self.positions = self.log.fetch(self.positions, wait if self.is_at_end() else 1, self.run.id)
         for entry in entries:
             if entry.key.split("/")[0] == self.run.id:
                 self.take(entry)

@@ -65,7 +65,7 @@ def submit(
 def submissions(log: Log, run: Run, since: int, keys: dict[str, bytes]) -> dict[bytes, Record]:
     """What these agents have submitted since a time, by content digest. Others may write in their names."""
     found = {}
-    for entry in log.read(log.offsets([run.place("submissions")], since)):
+    for entry in log.read(log.offsets([run.place("submissions")], since), run.id):
         submission = log.decode_or_ignore(entry) if entry.key == run.id else None
         if submission:
             digest = log.schema_of(entry.value).digest(submission)

@@ -39,7 +39,7 @@ final class Submissions implements AutoCloseable {
   Submissions(Log log, RunDefinition run, long since, IgnoredRecord.Listener ignored) {
     this.run = run;
     this.records = new RunRecords(log.serdes(), run, ignored);
-    this.reader = new LogReader(log.cluster());
+    this.reader = new LogReader(log.cluster(), run.id());
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.SUBMISSIONS));
     reader.followSince(
         List.of(Topic.SUBMISSIONS), partition, since - RunDefinition.CLOCK_SLACK_MILLIS);

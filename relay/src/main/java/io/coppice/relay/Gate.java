@@ -77,6 +77,9 @@ final class Gate implements NettyServerCustomizer {
   /** On top of that, for a byte of a request: it is copied, decoded and checked. */
   private static final long UPLOAD = 100;
 
+  /** For a byte of the log that is read and hashed, whether it is sent or not. */
+  private static final long SCAN = 20;
+
   /** For a repeated commit, which the relay looks for in the log. */
   private static final long SEARCH = 200_000_000;
 
@@ -124,6 +127,9 @@ final class Gate implements NettyServerCustomizer {
 
   /** The least recently used first, as in the pools of partners. */
   private final Set<Connection> strangers = new LinkedHashSet<>();
+
+  /** Of all answers that are on their way. */
+  private long answerBytes;
 
   Gate(Sessions sessions, Optional<SSLContext> tls, Path spools) {
     this.spools = spools;
@@ -177,6 +183,9 @@ final class Gate implements NettyServerCustomizer {
     private long paid;
 
     private long bytes;
+
+    /** The part of those bytes that is not on disk. */
+    private long answer;
 
     /** Null between requests. */
     private HttpRequest head;
@@ -378,7 +387,7 @@ final class Gate implements NettyServerCustomizer {
     }
 
     /** Reserves memory until the answer is sent. Returns false if the client has used its share. */
-    boolean hold(long more) {
+    private boolean hold(long more) {
       synchronized (Gate.this) {
         boolean fits =
             client.bytes < MOST_BYTES && !client.isTooFarBehind() && client.pool.contains(this);
@@ -391,19 +400,46 @@ final class Gate implements NettyServerCustomizer {
       }
     }
 
+    /** Charges for bytes of the log that were read. */
+    void scanned(long more) {
+      pay(more * SCAN);
+    }
+
+    /** Whether all clients together hold much memory, as when a thousand slow ones read at once. */
+    boolean isCrowded() {
+      synchronized (Gate.this) {
+        return answerBytes > Runtime.getRuntime().maxMemory() / 8;
+      }
+    }
+
+    /** Like {@link #hold}, for an answer. */
+    boolean holdAnswer(long more) {
+      synchronized (Gate.this) {
+        boolean fits = hold(more);
+        answer += fits ? more : 0;
+        answerBytes += fits ? more : 0;
+        return fits;
+      }
+    }
+
+    private void release() {
+      client.bytes -= bytes;
+      answerBytes -= answer;
+      bytes = 0;
+      answer = 0;
+    }
+
     private void end() {
       dropUpload();
       synchronized (Gate.this) {
-        client.bytes -= bytes;
-        bytes = 0;
+        release();
         head = null;
       }
     }
 
     private void leave() {
       synchronized (Gate.this) {
-        client.bytes -= bytes;
-        bytes = 0;
+        release();
         client.connections -= client.pool.remove(this) ? 1 : 0;
       }
     }

@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.log.Log;
-import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.Wire;
@@ -27,7 +25,6 @@ import io.micronaut.http.MutableHttpResponse;
 import io.micronaut.http.server.exceptions.ServerStartupException;
 import io.micronaut.http.server.netty.NettyServerCustomizer;
 import io.micronaut.runtime.server.EmbeddedServer;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -67,10 +64,12 @@ import org.slf4j.LoggerFactory;
  *  POST /v1/schemas/{topic}                         the id of a schema that the registry has
  *  GET  /v1/offsets?at=rounds-1,masks-1&since=0     offsets
  *  GET  /v1/records?from=rounds-1@17&wait=20        the next records, as soon as there are any
+ *  GET  /v1/index?from=rounds-1@17&wait=20&run=a    the same, but only the digests of large values
+ *  GET  /v1/values?at=masks-1@3,masks-1@5&skip=80   such values, without their first bytes
  *  PUT  /v1/writes/{id}/{part}                      one part of a transaction
  *  POST /v1/writes/{id}?parts=3                     the last part; commits
  *
- *  All but records and parts is text. Other statuses than 200 come with a sentence.
+ *  All but records, indexes, values and parts is text. Other statuses than 200 come with a sentence.
  */
 public final class RelayServer implements Service {
 
@@ -273,16 +272,9 @@ public final class RelayServer implements Service {
                       partner,
                       Arrays.stream(request.value("at").split(",")).map(Wire::place).toList(),
                       Request.number(request.value("since"), Long.MAX_VALUE))));
-      case "GET records" -> {
-        long wait = Request.number(request.value("wait"), Wire.LONGEST_WAIT_SECONDS);
-        Fetched fetched =
-            reads.fetch(partner, Wire.offsets(request.value("from")), Duration.ofSeconds(wait));
-        int bytes = (int) fetched.entries().stream().mapToLong(Entry::bytes).sum();
-        request.expect(bytes);
-        ByteArrayOutputStream out = new ByteArrayOutputStream(bytes + bytes / 8);
-        Wire.write(fetched, out);
-        yield out.toByteArray();
-      }
+      case "GET records" -> new Deliveries(reads, partner, request).records();
+      case "GET index" -> new Deliveries(reads, partner, request).index();
+      case "GET values" -> new Deliveries(reads, partner, request).values();
       case "PUT writes" -> {
         int part = (int) Request.number(request.word(1), Wire.MOST_PARTS);
         writes.upload(partner, request.word(0), part, request.upload());

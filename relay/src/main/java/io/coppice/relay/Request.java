@@ -34,9 +34,12 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
     return path[index + 3];
   }
 
+  Optional<String> find(String name) {
+    return Optional.ofNullable(http.getParameters().get(name));
+  }
+
   String value(String name) {
-    return Optional.ofNullable(http.getParameters().get(name))
-        .orElseThrow(() -> Refusal.of(400, "The request needs '%s'.", name));
+    return find(name).orElseThrow(() -> Refusal.of(400, "The request needs '%s'.", name));
   }
 
   /** A number from 0 to a limit. */
@@ -70,12 +73,12 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
 
   /** Reserves memory for a large answer. */
   void expect(long answerBytes) {
-    if (!connection().hold(answerBytes)) {
+    if (!connection().holdAnswer(answerBytes)) {
       throw Refusal.of(429, "Read the answers to your other requests first.");
     }
   }
 
-  private Gate.Connection connection() {
+  Gate.Connection connection() {
     return http.getChannelHandlerContext().channel().attr(Gate.CONNECTION).get();
   }
 

@@ -375,9 +375,10 @@ class RelayServerTest {
       writer.begin();
       assertThatThrownBy(
               () -> {
-                for (int round = 0; round < 10_000_000; round++) {
+                for (int round = 0; round < 150_000; round++) {
                   sendRound(writer, log, "endless", round);
                 }
+                writer.commit();
               })
           .hasMessage("No run needs updates that are so large.");
     }
@@ -428,6 +429,22 @@ class RelayServerTest {
         "403 Log in first.");
     answers.put(request("PUT /v1/writes/a/0", evil.repeat(40)), "403 Log in first.");
     answers.put(request("PUT /v1/writes/a/0", evil.repeat(50), login), "413 A request must have");
+    answers.put(request("GET /v1/index?from=masks-9@0&wait=0", "", login), "422 The log has no");
+    answers.put(request("GET /v1/index?from=masks-0@0&wait=21", "", login), "400 '21' must be");
+    answers.put(request("GET /v1/index?from=masks-0@0&wait=0&run=EVIL%00", "", login), "200 ");
+    answers.put(request("GET /v1/values?at=EVIL&skip=0", "", login), "422 'EVIL' is not an offset");
+    answers.put(
+        request("GET /v1/values?at=internal%2Eticks-0@0&skip=0", "", login),
+        "422 'internal.ticks-0' is not");
+    answers.put(request("GET /v1/values?at=runs-0@-1&skip=0", "", login), "400 '-1' must be");
+    answers.put(request("GET /v1/values?at=runs-0@0&skip=-1", "", login), "400 '-1' must be");
+    answers.put(request("GET /v1/values?at=runs-0@0&skip=9999999", "", login), "200 ");
+    answers.put(request("GET /v1/values?at=updates-0@999999&skip=0", "", login), "200 ");
+    answers.put(request("GET /v1/values?at=,&skip=0", "", login), "200 ");
+    answers.put(
+        request("GET /v1/values?at=" + "runs-0@0,".repeat(201) + "&skip=0", "", login),
+        "400 A request may ask for at most 200");
+    answers.put(request("GET /v1/values?at=runs-0@0&skip=0", ""), "403 Log in first.");
     answers.put(request("GET /v1/EVIL", "", login), "404 A relay has no 'GET EVIL'.");
     answers.put(
         request("GET /v1/offsets?at=rounds-4294967295&since=0", "", login), "422 The log has no");
@@ -525,16 +542,22 @@ class RelayServerTest {
   }
 
   /** If each of them kept one of the few readers, the other partner would wait for 50 s. */
-  @Test
-  void nobodyWaitsForTheRequestsOfAnotherPartner() throws Exception {
-    String blocker = login(join("blocker"));
-    String other = login(join("patient"));
+  @ParameterizedTest
+  @ValueSource(strings = {"records", "index", "values"})
+  void nobodyWaitsForTheRequestsOfAnotherPartner(String route) throws Exception {
+    String blocker = login(join("blocker-" + route));
+    String other = login(join("patient-" + route));
     List<Line> lines = new ArrayList<>();
     while (lines.size() < 100) {
       lines.add(new Line(coalition, Line.newAddress()));
     }
     lines.forEach(
-        line -> line.send(request("GET /v1/records?from=updates-0@0&wait=20", "", blocker)));
+        line ->
+            line.send(
+                request(
+                    "GET /v1/" + route + "?from=updates-0@0&wait=20&at=updates-0@0&skip=0",
+                    "",
+                    blocker)));
     assertThat(lines.getFirst().answer()).startsWith("200");
     assertThat(ask(request("GET /v1/offsets?at=masks-0&since=0", "", other)))
         .isEqualTo("200 masks-0@0");
@@ -561,6 +584,7 @@ class RelayServerTest {
       assertThat(first.send(hoarder).status()).isEqualTo("200");
       assertThat(second.send(hoarder).status()).isEqualTo("200");
       assertThat(ask(hoarder)).isEqualTo("429 Read the answers to your other requests first.");
+      assertThat(ask(hoarder.replace("records?from", "values?skip=0&at"))).startsWith("429");
       try (Line other = new Line(coalition, Line.newAddress())) {
         assertThat(other.send(request(path, "", login(join("modest")))).status()).isEqualTo("200");
       }

@@ -31,7 +31,8 @@ public final class Commits {
   public static byte[] body(Written... records) throws IOException {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     for (Written record : records) {
-      Wire.write(record, body);
+      body.write(Wire.head(record));
+      body.write(record.value());
     }
     return body.toByteArray();
   }

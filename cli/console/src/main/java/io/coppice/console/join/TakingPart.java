@@ -16,6 +16,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.RelayException;
+import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Protection;
 import io.coppice.service.StopSignal;
@@ -70,6 +71,7 @@ public final class TakingPart implements AutoCloseable {
     this.log = log;
     this.data = data;
     this.out = out;
+    RelayTransport.of(log.cluster()).onSlowTransfer(out::println);
     Owner owner = new Owner(home.consent(), new PartnerSets(home));
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =

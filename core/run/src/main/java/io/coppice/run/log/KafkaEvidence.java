@@ -46,7 +46,11 @@ public final class KafkaEvidence implements EvidenceSource {
     this.log = log;
     this.runs = runs;
     this.isShared = isShared;
-    this.common = new Connection();
+    this.common = new Connection(isShared ? reader(runs.getFirst()) : new LogReader(log.cluster()));
+  }
+
+  private LogReader reader(RunDefinition run) {
+    return new LogReader(log.cluster(), run.id());
   }
 
   /**
@@ -92,7 +96,7 @@ public final class KafkaEvidence implements EvidenceSource {
   }
 
   private RecordCursor cursor(RunDefinition run, Place place, Consumer<LogReader> follow) {
-    Connection connection = isShared ? common : new Connection();
+    Connection connection = isShared ? common : new Connection(reader(run));
     follow.accept(connection.reader);
     connection.read.put(place, new ArrayDeque<>());
     return new RecordCursor() {
@@ -117,8 +121,12 @@ public final class KafkaEvidence implements EvidenceSource {
 
   /** Reads the partitions of one or more cursors. */
   private final class Connection {
-    private final LogReader reader = new LogReader(log.cluster());
+    private final LogReader reader;
     private final Map<Place, Queue<Entry>> read = new HashMap<>();
+
+    Connection(LogReader reader) {
+      this.reader = reader;
+    }
 
     Optional<LogRecord> next(RunDefinition run, Place place) {
       Queue<Entry> entries = read.get(place);
@@ -144,10 +152,13 @@ public final class KafkaEvidence implements EvidenceSource {
       try {
         reader.resume(place.topic(), place.partition());
         while (position(place) == position) {
-          if (System.nanoTime() > giveUp) {
+          if (reader.isReceiving()) {
+            giveUp = System.nanoTime() + PATIENCE.toNanos();
+          } else if (System.nanoTime() > giveUp) {
             throw new TimeoutException(
                 String.format(
-                    "The brokers have not answered for %d s when asked for %s.",
+                    "The %s not answered for %d s when asked for %s.",
+                    log.cluster().isRelayed() ? "relay has" : "brokers have",
                     PATIENCE.toSeconds(),
                     LogRecord.position(place.topic(), place.partition(), position)));
           }

@@ -63,7 +63,7 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
    *     agree
    */
   public void read(RunDefinition run, Topic topic, long since, Consumer<Entry> action) {
-    try (LogReader reader = new LogReader(cluster)) {
+    try (LogReader reader = new LogReader(cluster, run.id())) {
       reader.followSince(
           List.of(topic),
           LogKeys.runPartition(run.id(), reader.partitions(topic)),

@@ -55,6 +55,11 @@ public final class LogReader implements AutoCloseable {
     this.source = Transport.of(cluster).source();
   }
 
+  /** A reader that may leave out the records of other runs. */
+  public LogReader(ClusterConfig cluster, String runId) {
+    this.source = Transport.of(cluster).source(runId);
+  }
+
   /** Number of partitions of a topic; 0 if the log has no such topic. */
   public int partitions(Topic topic) {
     return source.partitions(topic);
@@ -100,6 +105,12 @@ public final class LogReader implements AutoCloseable {
             .flatMap(
                 topic -> IntStream.range(0, partitions(topic)).mapToObj(p -> new Place(topic, p))),
         timestamp);
+  }
+
+  /** Follows every partition of a topic from a time, but may skip what compaction would delete. */
+  public void followNewest(Topic topic, long timestamp) {
+    var places = IntStream.range(0, partitions(topic)).mapToObj(p -> new Place(topic, p));
+    follow(source.newest(places.toList(), timestamp));
   }
 
   private void follow(Stream<Place> places, long timestamp) {
@@ -161,6 +172,11 @@ public final class LogReader implements AutoCloseable {
   /** Records of the followed partitions that are still to be read, as of the last poll. */
   public long lag() {
     return lag;
+  }
+
+  /** See {@link RecordSource#isReceiving}. */
+  boolean isReceiving() {
+    return source.isReceiving();
   }
 
   /** Waits for the next records; returns none after a timeout. */

@@ -34,6 +34,16 @@ public interface RecordSource extends AutoCloseable {
    */
   Map<Place, Long> offsets(Collection<Place> places, long since);
 
+  /** Like {@link #offsets}, but may skip records whose keys come again, as compaction does. */
+  default Map<Place, Long> newest(Collection<Place> places, long since) {
+    return offsets(places, since);
+  }
+
+  /** Whether records are on their way, but too slowly for {@link #fetch} to return them yet. */
+  default boolean isReceiving() {
+    return false;
+  }
+
   /**
    * Waits for the next records; returns none after a timeout.
    *

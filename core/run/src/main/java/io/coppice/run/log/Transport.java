@@ -27,6 +27,11 @@ public interface Transport {
 
   RecordSource source();
 
+  /** A source that may leave out the records of other runs. */
+  default RecordSource source(String runId) {
+    return source();
+  }
+
   /**
    * @param id must be the same after a restart. A new sink with this id fences the old one and
    *     aborts its open transaction

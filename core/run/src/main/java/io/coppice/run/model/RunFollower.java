@@ -105,7 +105,7 @@ public final class RunFollower implements AutoCloseable {
     this.run = run;
     this.listener = listener;
     this.detail = detail;
-    this.reader = new LogReader(log.cluster());
+    this.reader = new LogReader(log.cluster(), run.id());
     this.ignored = new IgnoredLog(listener::ignored);
     int shardPartitions = reader.partitions(Topic.AGGREGATES);
     this.records = new RunRecords(log.serdes(), run, shardPartitions, ignored);
@@ -115,7 +115,7 @@ public final class RunFollower implements AutoCloseable {
     long since = run.searchedSince();
     reader.followSince(List.of(Topic.ROUNDS, Topic.MASKS), runPartition, since);
     if (start == Start.NEWEST_CHECKPOINT) {
-      reader.followSince(List.of(Topic.CHECKPOINTS), since);
+      reader.followNewest(Topic.CHECKPOINTS, since);
     }
   }
 

@@ -3,6 +3,7 @@ package io.coppice.run.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.schemas.Signatures;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.ProxySelector;
@@ -10,17 +11,18 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 
 /**
@@ -42,12 +44,16 @@ public final class RelayClient {
   private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
 
-  /** A silent proxy or relay is given up after this time, and what the body takes. */
-  private static final Duration ANSWER = Duration.ofSeconds(30);
+  /** Followers wait for a relay as long as it takes. */
+  private static final Duration FOREVER = Duration.ofDays(365);
+
+  /** Only silence ends a request. The next tries wait longer: the link may just be crowded. */
+  private static final Duration SILENCE = Duration.ofSeconds(15);
+
+  private static final Duration LONGEST_SILENCE = Duration.ofMinutes(1);
 
   private static final Duration CONNECTION = Duration.ofSeconds(10);
   private static final int MOST_LOGINS = 5;
-  private static final long SLOWEST_BYTES_PER_SECOND = 8_000;
 
   static {
     // Otherwise Java sends no password to a proxy in front of HTTPS. It reads this only once.
@@ -74,14 +80,37 @@ public final class RelayClient {
       return new Request(method, path, body, pause, true);
     }
 
-    Duration limit() {
-      return ANSWER.plus(pause).plusSeconds(body.length / SLOWEST_BYTES_PER_SECOND);
+    Request waiting(Duration time) {
+      return new Request(method, path, body, time, isRepeated);
+    }
+  }
+
+  /** What has arrived. If it is not whole, the connection broke or fell silent. */
+  record Answer(int status, boolean wantsLogin, byte[] body, boolean isWhole) {}
+
+  /** Collects an answer. */
+  private final class Arrival implements HttpResponse.BodyHandler<Void> {
+    private final ByteArrayOutputStream body = new ByteArrayOutputStream();
+    private volatile int status;
+    private volatile long silentSince;
+
+    @Override
+    public HttpResponse.BodySubscriber<Void> apply(HttpResponse.ResponseInfo head) {
+      status = head.statusCode();
+      return HttpResponse.BodySubscribers.ofByteArrayConsumer(
+          piece -> {
+            piece.ifPresent(body::writeBytes);
+            silentSince = System.nanoTime();
+            heard = silentSince;
+          });
     }
   }
 
   private final Membership membership;
   private final Optional<Proxy> proxy;
-  private final HttpClient http;
+  private final HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(CONNECTION);
+  private volatile HttpClient http;
+  private volatile long heard = System.nanoTime();
 
   /** From the last login; null before the first. */
   private volatile String token;
@@ -89,7 +118,6 @@ public final class RelayClient {
   public RelayClient(Membership membership) {
     this.membership = membership;
     this.proxy = Proxy.of(membership.proxy(), System.getenv(), membership.uri().getHost());
-    HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(CONNECTION);
     proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
     try {
       this.http = builder.sslContext(TrustedAuthorities.with(membership.certificate())).build();
@@ -114,11 +142,36 @@ public final class RelayClient {
    * @param patience how long the relay may be away
    */
   byte[] ask(Request request, Duration patience) {
+    return ask(() -> request, patience, null).body();
+  }
+
+  /**
+   * Asks until at least the start of an answer has arrived.
+   *
+   * @param arrived is told every second how many bytes there are
+   */
+  Answer download(Request request, IntConsumer arrived) {
+    return ask(() -> request, FOREVER, arrived);
+  }
+
+  /** Asks until there is an answer. Each try may be another request, or throw to give up. */
+  byte[] upload(Supplier<Request> tries, boolean isPatient) {
+    return ask(tries, isPatient ? FOREVER : PATIENCE, null).body();
+  }
+
+  /** Whether any request has got a byte lately. */
+  boolean hearsRelay() {
+    return System.nanoTime() - heard < LONGEST_SILENCE.toNanos();
+  }
+
+  /** Without a listener for what has arrived, only a whole answer counts. */
+  private Answer ask(Supplier<Request> tries, Duration patience, IntConsumer arrived) {
     String used = token == null ? login(null) : token;
     for (boolean renewed = false; ; renewed = true) {
-      HttpResponse<byte[]> answer = answer(request, used, patience);
-      if (!wantsLogin(answer) || renewed) {
-        return accepted(answer);
+      Answer answer = answer(tries, used, patience, arrived);
+      if (!answer.wantsLogin() || renewed) {
+        accepted(answer);
+        return answer;
       }
       used = login(used);
     }
@@ -126,12 +179,12 @@ public final class RelayClient {
 
   /** Asks once without a login: a person is waiting. */
   void tryAsStranger(Request request) {
-    accepted(answer(request, "", Duration.ZERO));
+    accepted(asStranger(request.waiting(SILENCE), Duration.ZERO));
   }
 
   /** Asks without a login. */
   public byte[] askAsStranger(String method, String path, byte[] body) {
-    return accepted(answer(new Request(method, path, body), "", PATIENCE));
+    return accepted(asStranger(new Request(method, path, body), PATIENCE));
   }
 
   /**
@@ -139,9 +192,9 @@ public final class RelayClient {
    */
   private synchronized String login(String expired) {
     if (token == null || token.equals(expired)) {
-      HttpResponse<byte[]> answer = tryLogin();
+      Answer answer = tryLogin();
       // A challenge counts once, so a login whose answer was lost needs a new one.
-      for (int tries = 1; tries < MOST_LOGINS && wantsLogin(answer); tries++) {
+      for (int tries = 1; tries < MOST_LOGINS && answer.wantsLogin(); tries++) {
         answer = tryLogin();
       }
       token = new String(accepted(answer), UTF_8);
@@ -149,22 +202,22 @@ public final class RelayClient {
     return token;
   }
 
-  private HttpResponse<byte[]> tryLogin() {
+  private Answer tryLogin() {
     String partner = membership.partner();
     String challenge = new String(askAsStranger("GET", "/v1/challenge", new byte[0]), UTF_8);
     var content = Membership.login(membership.address(), partner, challenge);
     byte[] signature = Signatures.sign(content, membership.key().getPrivate()).array();
     String proof =
         String.join("\n", partner, challenge, Base64.getEncoder().encodeToString(signature));
-    return answer(new Request("POST", "/v1/login", proof.getBytes(UTF_8)), "", PATIENCE);
+    return asStranger(new Request("POST", "/v1/login", proof.getBytes(UTF_8)), PATIENCE);
   }
 
-  private static boolean wantsLogin(HttpResponse<byte[]> answer) {
-    return answer.headers().firstValue(LOGIN_HEADER).isPresent();
+  private Answer asStranger(Request request, Duration patience) {
+    return answer(() -> request, "", patience, null);
   }
 
-  private byte[] accepted(HttpResponse<byte[]> answer) {
-    int status = answer.statusCode();
+  private byte[] accepted(Answer answer) {
+    int status = answer.status();
     if (status == 200) {
       return answer.body();
     }
@@ -177,7 +230,7 @@ public final class RelayClient {
           proxy.map(Proxy::toString).orElse("on the way"),
           proxy.map(Proxy::toString).orElse("proxy:3128"));
     }
-    String sentence = answer.body() == null ? "" : new String(answer.body(), UTF_8).strip();
+    String sentence = new String(answer.body(), UTF_8).strip();
     throw new RelayException(
         status,
         null,
@@ -188,22 +241,27 @@ public final class RelayClient {
   }
 
   /** Repeats a request until there is an answer that another try would not change. */
-  private HttpResponse<byte[]> answer(Request request, String authorization, Duration patience) {
+  private Answer answer(
+      Supplier<Request> tries, String authorization, Duration patience, IntConsumer arrived) {
     long giveUp = System.nanoTime() + patience.toNanos();
     Duration pause = FIRST_PAUSE;
-    for (Request next = request; ; next = request.repeated()) {
+    Duration silence = SILENCE;
+    for (Request next = tries.get(); ; next = tries.get().repeated()) {
       String why;
       IOException failure = null;
       try {
-        HttpResponse<byte[]> answer = exchange(next, authorization);
-        if (answer.statusCode() != 429 && answer.statusCode() < 500) {
+        Answer answer = exchange(next, authorization, silence, arrived);
+        if (answer.status() != 429 && answer.status() < 500) {
           return answer;
         }
-        boolean explains = answer.statusCode() == 429 && answer.body() != null;
-        why = explains ? new String(answer.body(), UTF_8) : "status " + answer.statusCode();
+        boolean explains = answer.status() == 429;
+        why = explains ? new String(answer.body(), UTF_8) : "status " + answer.status();
       } catch (IOException e) {
         failIfLasting(e);
         failure = e;
+        if (e.getCause() instanceof TimeoutException) {
+          silence = Collections.min(List.of(silence.multipliedBy(2), LONGEST_SILENCE));
+        }
         why = e instanceof ConnectException ? "no connection" : String.valueOf(e.getMessage());
       }
       if (System.nanoTime() + pause.toNanos() > giveUp) {
@@ -243,28 +301,68 @@ public final class RelayClient {
   }
 
   /** A time limit of Java's own would end with the headers. */
-  private HttpResponse<byte[]> exchange(Request request, String authorization) throws IOException {
-    HttpRequest.Builder builder =
+  private Answer exchange(
+      Request request, String authorization, Duration silence, IntConsumer arrived)
+      throws IOException {
+    HttpRequest.Builder head =
         HttpRequest.newBuilder(membership.uri().resolve(request.path()))
             .method(request.method(), BodyPublishers.ofByteArray(request.body()))
             .header("Authorization", "Bearer " + authorization);
     if (request.isRepeated()) {
-      builder.header(REPEATED_HEADER, "true");
+      head.header(REPEATED_HEADER, "true");
     }
-    proxy.flatMap(Proxy::credentials).ifPresent(c -> builder.header("Proxy-Authorization", c));
-    CompletableFuture<HttpResponse<byte[]>> answer =
-        http.sendAsync(builder.build(), BodyHandlers.ofByteArray());
+    proxy.flatMap(Proxy::credentials).ifPresent(c -> head.header("Proxy-Authorization", c));
+    Arrival arrival = new Arrival();
+    arrival.silentSince = System.nanoTime() + request.pause().toNanos();
+    HttpClient used = http;
+    Future<HttpResponse<Void>> coming = used.sendAsync(head.build(), arrival);
+    IOException failure;
     try {
-      return answer.get(request.limit().toMillis(), TimeUnit.MILLISECONDS);
+      HttpResponse<Void> answer = await(coming, arrival, silence, arrived);
+      boolean wantsLogin = answer.headers().firstValue(LOGIN_HEADER).isPresent();
+      return new Answer(answer.statusCode(), wantsLogin, arrival.body.toByteArray(), true);
     } catch (ExecutionException e) {
-      throw e.getCause() instanceof IOException io ? io : new IOException(e.getCause());
+      failure = e.getCause() instanceof IOException io ? io : new IOException(e.getCause());
     } catch (TimeoutException e) {
-      answer.cancel(true);
-      throw new IOException("no answer within " + request.limit().toSeconds() + " s", e);
+      dropIdleConnections(used);
+      failure =
+          new IOException(
+              "no answer within " + silence.plus(request.pause()).toSeconds() + " s", e);
     } catch (InterruptedException e) {
-      answer.cancel(true);
-      Thread.currentThread().interrupt();
-      throw new RelayException(0, e, "The request was cancelled.");
+      Thread.currentThread().interrupt(); // ends the pause before the next try
+      failure = new IOException("cancelled", e);
+    }
+    coming.cancel(true);
+    if (arrived == null || arrival.status != 200 || arrival.body.size() == 0) {
+      throw failure;
+    }
+    return new Answer(200, false, arrival.body.toByteArray(), false);
+  }
+
+  private static <V> V await(
+      Future<V> coming, Arrival arrival, Duration silence, IntConsumer arrived)
+      throws ExecutionException, InterruptedException, TimeoutException {
+    while (true) {
+      try {
+        return coming.get(1, TimeUnit.SECONDS);
+      } catch (TimeoutException e) {
+        if (System.nanoTime() - arrival.silentSince > silence.toNanos()) {
+          throw e;
+        }
+        if (arrived != null && arrival.body.size() > 0) {
+          arrived.accept(arrival.body.size());
+        }
+      }
+    }
+  }
+
+  /** After a change of address all connections are dead, and each would cost another silence. */
+  private void dropIdleConnections(HttpClient used) {
+    synchronized (builder) {
+      if (http == used) {
+        http = builder.build();
+        used.shutdown();
+      }
     }
   }
 }

@@ -1,15 +1,15 @@
 package io.coppice.run.relay;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.run.relay.Wire.Written;
 import io.coppice.schemas.Topic;
-import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 
@@ -24,13 +24,29 @@ final class RelaySink implements RecordSink {
 
   private final RelayTransport relay;
 
+  /** What a part should take on the link. A cut loses half of that, on average. */
+  private static final Duration PART_TIME = Duration.ofSeconds(5);
+
+  private final List<Written> records = new ArrayList<>();
+
+  /** The records as they travel. They stay until the commit: a relay that restarts forgets them. */
+  private final List<byte[]> pieces = new ArrayList<>();
+
+  private long bytes;
+
   /** Of the open transaction. */
   private String id;
 
-  /** What was uploaded. A relay that restarts forgets it. */
-  private final List<byte[]> parts = new ArrayList<>();
+  /** How many parts the relay has, and their bytes. */
+  private int parts;
 
-  private final ByteArrayOutputStream rest = new ByteArrayOutputStream();
+  private long sent;
+
+  /** Whether the relay may have committed the transaction already. */
+  private boolean hasTriedCommit;
+
+  /** Follows the link. */
+  private int partBytes = 2 * Wire.LEAST_PART_BYTES;
 
   RelaySink(RelayTransport relay) {
     this.relay = relay;
@@ -43,67 +59,107 @@ final class RelaySink implements RecordSink {
 
   @Override
   public void begin() {
+    records.clear();
+    pieces.clear();
+    bytes = 0;
+    hasTriedCommit = false;
+    startOver();
+  }
+
+  private void startOver() {
     id = UUID.randomUUID().toString();
-    parts.clear();
-    rest.reset();
+    parts = 0;
+    sent = 0;
   }
 
   @Override
   public void send(Place place, String key, byte[] value) {
-    try {
-      Wire.write(new Written(place, key, value), rest);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e); // in memory
+    records.add(new Written(place, key, value));
+    for (byte[] piece : List.of(Wire.head(records.getLast()), value)) {
+      pieces.add(piece);
+      bytes += piece.length;
     }
-    if (rest.size() > Wire.PART_BYTES) {
-      byte[] bytes = rest.toByteArray();
-      int from = 0;
-      for (; bytes.length - from > Wire.PART_BYTES; from += Wire.PART_BYTES) {
-        upload(Arrays.copyOfRange(bytes, from, from + Wire.PART_BYTES));
-      }
-      rest.reset();
-      rest.write(bytes, from, bytes.length - from);
-    }
-  }
-
-  private void upload(byte[] part) {
-    parts.add(part);
-    upload(parts.size() - 1);
-  }
-
-  private void upload(int part) {
-    relay.client().ask(request("PUT", "/" + part, parts.get(part)));
-  }
-
-  private Request request(String method, String path, byte[] body) {
-    return new Request(method, "/v1/writes/" + id + path, body);
   }
 
   @Override
   public void flush() {
-    if (rest.size() > 0) {
-      upload(rest.toByteArray());
-      rest.reset();
+    while (sent < bytes) {
+      new Part(false).send();
     }
   }
 
   /** The last part commits. If it comes twice, the relay repeats its first answer. */
   @Override
   public long commit() {
-    Request last = request("POST", "?parts=" + (parts.size() + 1), rest.toByteArray());
+    Progress progress =
+        relay.progress("Sending", records.stream().limit(1).map(Written::place), bytes);
     while (true) {
       try {
-        return Long.parseLong(relay.text(last));
+        String answer = new Part(true).send();
+        if (sent == bytes) {
+          records.stream()
+              .map(Written::value)
+              .filter(value -> value.length > Wire.LONGEST_INLINE)
+              .forEach(value -> relay.cache().write(RecordCache.digest(value), value));
+          return Long.parseLong(answer);
+        }
+        progress.reached(sent);
       } catch (RelayException e) {
         if (e.status() != MISSING_PARTS) {
           throw e;
         }
-        for (int part = 0; part < parts.size(); part++) {
-          upload(part);
-        }
-        last = last.repeated();
+        startOver();
       }
     }
+  }
+
+  /** The next part. It shrinks with each try. */
+  private final class Part {
+    private final boolean mayCommit;
+
+    /** Of the last try; null before the first. */
+    private byte[] body;
+
+    private long start;
+
+    Part(boolean mayCommit) {
+      this.mayCommit = mayCommit;
+    }
+
+    String send() {
+      byte[] answer = relay.client().upload(this::nextTry, false);
+      double fitting = (double) PART_TIME.toNanos() / (System.nanoTime() - start);
+      if (body.length >= partBytes || fitting < 1) { // a short rest says little about the link
+        partBytes = (int) Math.min(body.length * Math.min(fitting, 8), Wire.PART_BYTES);
+      }
+      parts++;
+      sent += body.length;
+      return new String(answer, UTF_8);
+    }
+
+    private Request nextTry() {
+      int least = Math.clamp(2 * bytes / Wire.MOST_PARTS, Wire.LEAST_PART_BYTES, Wire.PART_BYTES);
+      partBytes = Math.max(least, body == null ? partBytes : body.length / 4);
+      body = unsent((int) Math.min(partBytes, bytes - sent));
+      start = System.nanoTime();
+      boolean commits = mayCommit && sent + body.length == bytes;
+      String path = "/v1/writes/" + id + (commits ? "?parts=" + (parts + 1) : "/" + parts);
+      Request request =
+          new Request(commits ? "POST" : "PUT", path, body, PART_TIME, hasTriedCommit);
+      hasTriedCommit |= commits;
+      return request;
+    }
+  }
+
+  private byte[] unsent(int length) {
+    ByteBuffer part = ByteBuffer.allocate(length);
+    long skip = sent;
+    for (byte[] piece : pieces) {
+      int from = (int) Math.min(skip, piece.length);
+      part.put(piece, from, Math.min(piece.length - from, part.remaining()));
+      skip -= from;
+    }
+    return part.array();
   }
 
   @Override

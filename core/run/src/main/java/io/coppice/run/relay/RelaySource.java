@@ -1,13 +1,17 @@
 package io.coppice.run.relay;
 
+import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -22,10 +26,13 @@ import org.apache.kafka.common.errors.InterruptException;
  */
 final class RelaySource implements RecordSource {
 
-  /** Followers wait for a relay as long as it takes. */
-  private static final Duration PATIENCE = Duration.ofDays(365);
-
   private final RelayTransport relay;
+  private final Optional<String> runId;
+
+  /** Older relays have no index. They send whole records, also those of other runs. */
+  private volatile boolean hasIndex = true;
+
+  private volatile boolean isReceiving;
 
   /** What the open request asks for. */
   private Map<Place, Long> asked = Map.of();
@@ -35,7 +42,8 @@ final class RelaySource implements RecordSource {
 
   private long lag;
 
-  RelaySource(RelayTransport relay) {
+  RelaySource(RelayTransport relay, Optional<String> runId) {
+    this.runId = runId;
     this.relay = relay;
   }
 
@@ -49,8 +57,38 @@ final class RelaySource implements RecordSource {
     if (places.isEmpty()) {
       return Map.of();
     }
+    cancel(); // the open poll would not tell of ends that only other runs have moved
     String at = places.stream().map(Place::toString).collect(Collectors.joining(","));
     return Wire.offsets(relay.text(Request.get("/v1/offsets?at=" + at + "&since=" + since)));
+  }
+
+  @Override
+  public Map<Place, Long> newest(Collection<Place> places, long since) {
+    Map<Place, Long> starts = offsets(places, since);
+    Map<Place, Long> ends = offsets(places, END);
+    Map<Place, Map<String, Long>> byKey = new HashMap<>();
+    Map<Place, Long> next = new HashMap<>(starts);
+    while (places.stream().anyMatch(place -> next.get(place) < ends.get(place))) {
+      Optional<Wire.Index> index = index(next, 1);
+      if (index.isEmpty()) {
+        return starts;
+      }
+      for (LogReader.Entry entry : index.get().fetched().entries()) {
+        if (entry.offset() < ends.get(Place.of(entry))) {
+          byKey
+              .computeIfAbsent(Place.of(entry), _ -> new HashMap<>())
+              .put(entry.key(), entry.offset());
+        }
+      }
+      next.putAll(index.get().fetched().next());
+    }
+    byKey.forEach((place, offsets) -> ends.put(place, Collections.min(offsets.values())));
+    return ends;
+  }
+
+  @Override
+  public boolean isReceiving() {
+    return isReceiving && relay.client().hearsRelay();
   }
 
   @Override
@@ -79,11 +117,36 @@ final class RelaySource implements RecordSource {
     }
   }
 
-  private Fetched poll(Map<Place, Long> from) {
-    String path = "/v1/records?from=" + Wire.text(from) + "&wait=" + Wire.LONGEST_WAIT_SECONDS;
-    Duration wait = Duration.ofSeconds(Wire.LONGEST_WAIT_SECONDS);
-    return Wire.fetched(
-        relay.client().ask(new Request("GET", path, new byte[0], wait, false), PATIENCE));
+  private Fetched poll(Map<Place, Long> from) throws InterruptedException {
+    int wait = Wire.LONGEST_WAIT_SECONDS;
+    try {
+      Wire.Index index = index(from, wait).orElseGet(() -> ask("records", from, wait));
+      isReceiving = !index.named().isEmpty();
+      return relay.downloads().complete(index).orElse(new Fetched(List.of(), from, 1));
+    } finally {
+      isReceiving = false;
+    }
+  }
+
+  private Optional<Wire.Index> index(Map<Place, Long> from, int wait) {
+    try {
+      return hasIndex ? Optional.of(ask("index", from, wait)) : Optional.empty();
+    } catch (RelayException e) {
+      if (e.status() != 404) {
+        throw e;
+      }
+      hasIndex = false;
+      return Optional.empty();
+    }
+  }
+
+  private Wire.Index ask(String route, Map<Place, Long> from, int wait) {
+    String run = runId.map(id -> "&run=" + id).orElse("");
+    Request request =
+        Request.get("/v1/" + route + "?from=" + Wire.text(from) + "&wait=" + wait + run);
+    var answer =
+        relay.client().download(request.waiting(Duration.ofSeconds(wait)), _ -> isReceiving = true);
+    return Wire.index(answer.body(), answer.isWhole(), from);
   }
 
   private void cancel() {

@@ -2,6 +2,7 @@ package io.coppice.run.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.Transport;
@@ -15,7 +16,11 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.avro.Schema;
+import org.slf4j.LoggerFactory;
 
 /** The way to the log through a relay. All readers and writers of a process share a login. */
 public final class RelayTransport implements Transport, SchemaRegistry {
@@ -24,13 +29,20 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   private final ClusterConfig cluster;
   private final RelayClient client;
+  private final RecordCache cache;
+  private final Downloads downloads = new Downloads(this);
+  private volatile Consumer<String> slowness = LoggerFactory.getLogger(RelayTransport.class)::warn;
 
   /** Numbers of partitions; empty before the first question. */
   private volatile Map<Topic, Integer> partitions = Map.of();
 
   private RelayTransport(ClusterConfig cluster) {
     this.cluster = cluster;
-    this.client = new RelayClient(Membership.of(cluster));
+    Membership member = Membership.of(cluster);
+    this.client = new RelayClient(member);
+    this.cache =
+        new RecordCache(
+            member.keyFile().resolveSibling(RecordCache.DIRECTORY), RecordCache.MOST_BYTES);
   }
 
   public static RelayTransport of(ClusterConfig cluster) {
@@ -47,6 +59,25 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   RelayClient client() {
     return client;
+  }
+
+  RecordCache cache() {
+    return cache;
+  }
+
+  Downloads downloads() {
+    return downloads;
+  }
+
+  /** Sentences about slow transfers go there from now on, instead of into the program's log. */
+  public void onSlowTransfer(Consumer<String> say) {
+    slowness = say;
+  }
+
+  Progress progress(String verb, Stream<Place> places, long bytes) {
+    String topics =
+        places.map(place -> place.topic().suffix()).distinct().collect(Collectors.joining(", "));
+    return new Progress(verb + " " + topics, bytes, slowness, System::nanoTime);
   }
 
   String text(Request request) {
@@ -92,7 +123,12 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   @Override
   public RecordSource source() {
-    return new RelaySource(this);
+    return new RelaySource(this, Optional.empty());
+  }
+
+  @Override
+  public RecordSource source(String runId) {
+    return new RelaySource(this, Optional.of(runId));
   }
 
   /** The relay has transactions of its own, so it needs no id. */

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource.Fetched;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
@@ -15,11 +16,14 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UTFDataFormatException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Collectors;
 
 /** How records and offsets travel between a relay and its clients. */
@@ -42,6 +46,15 @@ public final class Wire {
 
   private static final int NULL = -1;
 
+  /** In place of a length: the length and the SHA-256 of the value follow. */
+  private static final int NAMED = -2;
+
+  /** An index only names values that are longer than this. */
+  static final int LONGEST_INLINE = 1 << 10;
+
+  /** Values that one request may ask for. */
+  public static final int MOST_VALUES = 200;
+
   /** The input is not what a client or relay sends. */
   public static final class FormatException extends IllegalArgumentException {
     FormatException(String message, Throwable cause) {
@@ -51,6 +64,17 @@ public final class Wire {
 
   /** A record that is to be written. */
   public record Written(Place place, String key, byte[] value) {}
+
+  /**
+   * A value that an index only names.
+   *
+   * @param entry number of its record in the index
+   * @param digest its SHA-256 in hex
+   */
+  record Named(int entry, Place place, long offset, int length, String digest) {}
+
+  /** Records, of which the named ones lack their values. */
+  record Index(Fetched fetched, List<Named> named) {}
 
   private Wire() {}
 
@@ -90,7 +114,8 @@ public final class Wire {
 
   // Records that were read
 
-  public static void write(Fetched fetched, OutputStream to) throws IOException {
+  /** Writes records. An index names large values, which the client may have already. */
+  public static void write(Fetched fetched, boolean isIndex, OutputStream to) throws IOException {
     DataOutputStream out = new DataOutputStream(to);
     List<Place> places = new ArrayList<>(fetched.next().keySet());
     Map<Place, Integer> numbers = new HashMap<>();
@@ -103,24 +128,43 @@ public final class Wire {
       out.writeLong(entry.offset());
       out.writeLong(entry.timestamp());
       writeBytes(out, entry.key() == null ? null : entry.key().getBytes(UTF_8));
-      writeBytes(out, entry.value());
+      if (isIndex && entry.bytes() > LONGEST_INLINE) {
+        out.writeInt(NAMED);
+        out.writeInt(entry.bytes());
+        out.write(ContentDigest.ofBytes(ByteBuffer.wrap(entry.value())).array());
+      } else {
+        writeBytes(out, entry.value());
+      }
     }
     out.flush();
   }
 
-  static Fetched fetched(byte[] body) {
+  /**
+   * Reads records or an index.
+   *
+   * @param isWhole false if the answer broke off; then its complete records count
+   * @param from what was asked for
+   */
+  static Index index(byte[] body, boolean isWhole, Map<Place, Long> from) {
+    List<Entry> entries = new ArrayList<>();
+    List<Named> named = new ArrayList<>();
     try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(body))) {
       Map<Place, Long> next = offsets(in.readUTF());
       List<Place> places = List.copyOf(next.keySet());
       long lag = in.readLong();
       int count = in.readInt();
-      List<Entry> entries = new ArrayList<>();
       for (int e = 0; e < count; e++) {
         Place place = places.get(in.readInt());
         long offset = in.readLong();
         long timestamp = in.readLong();
         byte[] key = readBytes(in);
-        byte[] value = readBytes(in);
+        int length = in.readInt();
+        byte[] value = readBytes(in, length == NAMED ? NULL : length);
+        if (length == NAMED) {
+          int bytes = Objects.checkIndex(in.readInt(), Topic.MAX_RECORD_BYTES + 1);
+          named.add(
+              new Named(e, place, offset, bytes, HexFormat.of().formatHex(readBytes(in, 32))));
+        }
         entries.add(
             new Entry(
                 place.topic(),
@@ -130,20 +174,27 @@ public final class Wire {
                 key == null ? null : new String(key, UTF_8),
                 value));
       }
-      return new Fetched(entries, next, lag);
+      return new Index(new Fetched(entries, next, lag), named);
     } catch (IOException | IndexOutOfBoundsException e) {
-      throw new FormatException("The relay's answer is not a list of records.", e);
+      if (isWhole) {
+        throw new FormatException("The relay's answer is not a list of records.", e);
+      }
+      Map<Place, Long> next = new HashMap<>(from);
+      entries.forEach(entry -> next.put(Place.of(entry), entry.offset() + 1));
+      return new Index(new Fetched(entries, next, 1), named);
     }
   }
 
   // Records that are to be written
 
-  static void write(Written record, OutputStream to) throws IOException {
-    DataOutputStream out = new DataOutputStream(to);
-    out.writeUTF(record.place().toString());
-    writeBytes(out, record.key().getBytes(UTF_8));
-    writeBytes(out, record.value());
-    out.flush();
+  /** What comes before the value. */
+  static byte[] head(Written record) {
+    byte[] place = record.place().toString().getBytes(UTF_8);
+    byte[] key = record.key().getBytes(UTF_8);
+    ByteBuffer head =
+        ByteBuffer.allocate(Short.BYTES + place.length + key.length + 2 * Integer.BYTES);
+    head.putShort((short) place.length).put(place).putInt(key.length).put(key);
+    return head.putInt(record.value().length).array();
   }
 
   public static List<Written> written(InputStream body) throws IOException {
@@ -177,7 +228,10 @@ public final class Wire {
   }
 
   private static byte[] readBytes(DataInputStream in) throws IOException {
-    int length = in.readInt();
+    return readBytes(in, in.readInt());
+  }
+
+  private static byte[] readBytes(DataInputStream in, int length) throws IOException {
     if (length == NULL) {
       return null;
     }

@@ -140,7 +140,7 @@ public final class RunView implements AutoCloseable {
 
   /** Views one run from its start. */
   public RunView(Log log, RunDefinition run) {
-    this(log.serdes(), run, new LogReader(log.cluster()), log::runs);
+    this(log.serdes(), run, new LogReader(log.cluster(), run.id()), log::runs);
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     reader.followSince(TOPICS, partition, run.searchedSince());
   }
@@ -165,7 +165,10 @@ public final class RunView implements AutoCloseable {
   public static List<RunView> of(Log log, List<RunDefinition> runs) {
     Map<String, RunView> views = new LinkedHashMap<>();
     if (!runs.isEmpty()) {
-      try (LogReader reader = new LogReader(log.cluster())) {
+      try (LogReader reader =
+          runs.size() == 1
+              ? new LogReader(log.cluster(), runs.getFirst().id())
+              : new LogReader(log.cluster())) {
         runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, log::runs)));
         long since = runs.stream().mapToLong(RunDefinition::searchedSince).min().orElseThrow();
         reader.followSince(TOPICS, since);

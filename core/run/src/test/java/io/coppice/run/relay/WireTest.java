@@ -34,15 +34,16 @@ class WireTest {
             Map.of(ROUNDS, 18L, MASKS, 9L),
             3);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    Wire.write(sent, out);
-    Fetched read = Wire.fetched(out.toByteArray());
+    Wire.write(sent, true, out);
+    Fetched read = Wire.index(out.toByteArray(), true, Map.of()).fetched();
     assertThat(read).usingRecursiveComparison().isEqualTo(sent);
   }
 
   @Test
   void brokenListsOfRecordsAreRefused() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    Wire.write(new Written(ROUNDS, "run", new byte[100]), out);
+    out.write(Wire.head(new Written(ROUNDS, "run", new byte[100])));
+    out.write(new byte[100]);
     byte[] whole = out.toByteArray();
     assertThat(Wire.written(new ByteArrayInputStream(whole)))
         .singleElement()

@@ -1,0 +1,122 @@
+package io.coppice.relay;
+
+import io.coppice.relay.Partners.Partner;
+import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.log.Place;
+import io.coppice.run.log.RecordSource.Fetched;
+import io.coppice.run.relay.Wire;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Topic;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Answers a partner's request for records. An index names large values instead of sending them, and
+ * the client asks for the bytes that it lacks. So the relay needs no state to resume a download.
+ */
+record Deliveries(Reads reads, Partner partner, Request request) {
+
+  /** Of an answer with values while memory is short. The client asks for the rest. */
+  private static final int CROWDED_BYTES = 32 << 10;
+
+  /** Of the log, for one answer with values. */
+  private static final int MOST_READS = 8;
+
+  /** Whole records, for older clients. */
+  byte[] records() throws IOException, InterruptedException {
+    Fetched fetched = reads.fetch(partner, from(), patience());
+    int bytes = (int) bytes(fetched);
+    request.expect(bytes);
+    ByteArrayOutputStream out = new ByteArrayOutputStream(bytes + bytes / 8);
+    Wire.write(fetched, false, out);
+    return out.toByteArray();
+  }
+
+  /** Records of other runs move the offsets at once, but wake nobody who waits at the end. */
+  byte[] index() throws IOException, InterruptedException {
+    long end = System.nanoTime() + patience().toNanos();
+    Map<Place, Long> from = from();
+    Fetched fetched = fetch(from, Duration.ZERO);
+    for (boolean waits = fetched.next().equals(from); waits && end - System.nanoTime() > 0; ) {
+      from = fetched.next();
+      fetched = fetch(from, Duration.ofNanos(end - System.nanoTime()));
+      // A client may know a newer end than the relay has read, so it must hear of that soon.
+      boolean isEarly = end - System.nanoTime() > patience().minusSeconds(2).toNanos();
+      waits = fetched.entries().isEmpty() && !fetched.next().equals(from) && !isEarly;
+    }
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    Wire.write(fetched, true, out);
+    request.expect(out.size());
+    return out.toByteArray();
+  }
+
+  /** Some values in a row. It may end anywhere, and is empty if the log lacks the first one. */
+  byte[] values() throws InterruptedException {
+    String[] words = request.value("at").split(",");
+    if (words.length > Wire.MOST_VALUES) {
+      throw Refusal.of(400, "A request may ask for at most %d values.", Wire.MOST_VALUES);
+    }
+    Deque<Map<Place, Long>> wanted = new ArrayDeque<>(Stream.of(words).map(Wire::offsets).toList());
+    int skip = (int) Request.number(request.value("skip"), Topic.MAX_RECORD_BYTES);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    for (int read = 0; read < MOST_READS && !wanted.isEmpty(); read++) {
+      int before = wanted.size();
+      boolean isWhole = copy(wanted, read == 0 ? skip : 0, out);
+      if (!isWhole || wanted.size() == before) {
+        break;
+      }
+    }
+    return out.toByteArray();
+  }
+
+  /** Takes the first wanted values, as far as one read finds them. Returns false if one was cut. */
+  private boolean copy(Deque<Map<Place, Long>> wanted, int skip, ByteArrayOutputStream out)
+      throws InterruptedException {
+    for (Entry entry : fetch(wanted.getFirst(), Duration.ZERO).entries()) {
+      if (Map.of(Place.of(entry), entry.offset()).equals(wanted.peek()) && skip < entry.bytes()) {
+        long most = request.connection().isCrowded() ? CROWDED_BYTES : LogTail.ANSWER_BYTES;
+        int length = Math.clamp(most - out.size(), 0, entry.bytes() - skip);
+        request.expect(length);
+        out.write(entry.value(), skip, length);
+        if (skip + length < entry.bytes()) {
+          return false;
+        }
+        wanted.remove();
+        skip = 0;
+      }
+    }
+    return true;
+  }
+
+  /** Reads the records of the request's run, and charges for all. */
+  private Fetched fetch(Map<Place, Long> from, Duration atMost) throws InterruptedException {
+    request.expect(0);
+    Fetched all = reads.fetch(partner, from, atMost);
+    request.connection().scanned(bytes(all));
+    Optional<String> run = request.find("run");
+    List<Entry> entries =
+        all.entries().stream()
+            .filter(entry -> run.isEmpty() || LogKeys.isOfRun(entry.key(), run.get()))
+            .toList();
+    return new Fetched(entries, all.next(), all.lag());
+  }
+
+  private Map<Place, Long> from() {
+    return Wire.offsets(request.value("from"));
+  }
+
+  private Duration patience() {
+    return Duration.ofSeconds(Request.number(request.value("wait"), Wire.LONGEST_WAIT_SECONDS));
+  }
+
+  private static long bytes(Fetched fetched) {
+    return fetched.entries().stream().mapToLong(Entry::bytes).sum();
+  }
+}
