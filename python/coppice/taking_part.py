@@ -6,6 +6,7 @@ or for a person, so runs cannot block each other.
 
 import contextlib
 import queue
+import threading
 import time
 from typing import NamedTuple
 
@@ -17,7 +18,7 @@ from coppice.partner import Partner, listed_partners
 from coppice.questions import Questions
 from coppice.records import Arrays, Floats
 from coppice.refused import Refused
-from coppice.relay import FOREVER, Log, RelayError
+from coppice.relay import FOREVER, WAIT, Log, RelayError
 from coppice.rules import run_faults, trainer_faults
 from coppice.run import Run
 from coppice.sets import Keys, Sets
@@ -63,6 +64,9 @@ class TakingPart:
         self.agents: list[Agent] = []
         self.tasks: Tasks = queue.Queue()
         self.next_look = 0.0
+        self.news = b""  # the relay's word for the state of log and partners; empty if it has none
+        self.read_at: object = None  # while this stays the same, the relay would repeat its answers
+        self.is_done = threading.Event()
         self.result: Result | None = None
         self.failure: BaseException | None = None  # ends the script, unless it gets a result
         self.stays_for: set[str] = set()
@@ -73,6 +77,7 @@ class TakingPart:
         try:
             self.questions.ask_first(self._await_partners)
             print(f"Waiting for {f'run {self.wanted}' if self.wanted else 'a run'}.", flush=True)
+            threading.Thread(target=self._follow_news, name="coppice-news", daemon=True).start()
             self._work()
         except (KeyboardInterrupt, Refused) as e:
             if not self.result:
@@ -80,6 +85,7 @@ class TakingPart:
             print(e, flush=True)
         finally:
             self.log.relay.is_closed = True
+            self.is_done.set()
             self.questions.close()
         for run in [waiting.run for waiting in self.waiting] + [agent.run for agent in self.agents]:
             print(f"Run {run.id} is not finished: start this script again when it is to continue.", flush=True)
@@ -155,8 +161,18 @@ class TakingPart:
         self.runs, self.is_compared = LogMemory(self.log, self.partner.directory), False
         self._read()
 
+    def _follow_news(self) -> None:
+        while not self.is_done.wait(1):
+            try:
+                self.news = self.log.relay.ask("GET", f"/v1/news/{self.news.decode() or 'nothing'}", wait=WAIT)
+            except RelayError:
+                self.news = b""
+
     def _look(self) -> None:
-        self._read()
+        now = self.news, self.sets.compared(), len(self.agents), time.time() // 3600  # vouchers need renewal
+        if now != self.read_at or not self.news:
+            self._read()
+        self.read_at = now
         self.waiting = [still for waiting in self.waiting if (still := self._start_if_agreed(waiting))]
         forget(self.partner, self.runs.finished)
         needed = [

@@ -94,6 +94,10 @@ final class Reads implements AutoCloseable {
     return partitions.get(topic);
   }
 
+  LogTail tail() {
+    return tail;
+  }
+
   Optional<String> fault() {
     return follower.fault();
   }

@@ -59,6 +59,7 @@ import org.slf4j.LoggerFactory;
  *  GET  /v1/partners                                all partners, with the lines of their agents
  *  PUT  /v1/lost                                    runs of which the partner has seen more
  *  GET  /v1/log                                     topics with their numbers of partitions
+ *  GET  /v1/news/{seen}                             another word, when log or partners change
  *  GET  /v1/schemas/{id}                            a schema
  *  GET  /v1/schemas/{topic}                         the id of its newest schema, and the schema
  *  POST /v1/schemas/{topic}                         the id of a schema that the registry has
@@ -122,6 +123,7 @@ public final class RelayServer implements Service {
   private final Sessions sessions;
   private final Reads reads;
   private final Writes writes;
+  private final News news;
   private final SchemaRegistry registry;
   private final LogSerdes serdes;
   private final String topicPrefix;
@@ -149,6 +151,7 @@ public final class RelayServer implements Service {
     log.serdes().registerAll(topicPrefix);
     Allowances allowances = new Allowances(serdes);
     this.reads = new Reads(log.cluster(), allowances::follow, failures);
+    this.news = new News(reads.tail(), this::partnerLines);
     this.http = context(door).singletons(this).start();
     EmbeddedServer server = http.getBean(EmbeddedServer.class);
     // In a container, the directory for temporary files is memory.
@@ -261,6 +264,7 @@ public final class RelayServer implements Service {
         partners.noteLost(partner.name(), request.text(Request.LONGEST_TEXT));
         yield bytes("Noted.");
       }
+      case "GET news" -> bytes(news.await(request.word(0)));
       case "GET log" -> bytes(topicLines());
       case "GET schemas" -> bytes(schema(request.word(0)));
       case "POST schemas" ->

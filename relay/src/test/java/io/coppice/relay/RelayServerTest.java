@@ -445,6 +445,8 @@ class RelayServerTest {
         request("GET /v1/values?at=" + "runs-0@0,".repeat(201) + "&skip=0", "", login),
         "400 A request may ask for at most 200");
     answers.put(request("GET /v1/values?at=runs-0@0&skip=0", ""), "403 Log in first.");
+    answers.put(request("GET /v1/news/EVIL", ""), "403 Log in first.");
+    answers.put(request("GET /v1/news", "", login), "404 The path is not complete.");
     answers.put(request("GET /v1/EVIL", "", login), "404 A relay has no 'GET EVIL'.");
     answers.put(
         request("GET /v1/offsets?at=rounds-4294967295&since=0", "", login), "422 The log has no");

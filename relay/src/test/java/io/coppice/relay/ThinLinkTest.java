@@ -8,10 +8,13 @@ import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
+import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.RelayTransport;
+import io.coppice.run.relay.Wire;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.MetricEntry;
@@ -26,6 +29,7 @@ import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -33,7 +37,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -224,6 +230,38 @@ class ThinLinkTest {
     }
     assertThat(reading.call()).containsExactlyInAnyOrderElementsOf(written);
     assertThat(link.down).hasValueBetween(600_000, 660_000);
+  }
+
+  @Test
+  @Tag("slow")
+  void idleReadersShareOneRequestAndStillHearOfEverything() throws Exception {
+    RelayTransport way = RelayTransport.of(log.cluster());
+    AtomicBoolean stopped = new AtomicBoolean();
+    Thread.ofVirtual()
+        .start(
+            () -> {
+              while (!stopped.get()) {
+                way.awaitNews(stopped::get);
+              }
+            });
+    try (LogReader reader = new LogReader(log.cluster())) {
+      Thread.sleep(3000); // this partner and its run are still news
+      reader.followSince(List.of(Topic.RUNS), RecordSource.END);
+      long news = way.news();
+      var poll = CompletableFuture.supplyAsync(() -> reader.poll(Duration.ofMinutes(5)));
+      Thread.sleep(Duration.ofSeconds(Wire.LONGEST_WAIT_SECONDS + 3));
+      assertThat(poll).isNotDone();
+      assertThat(way.news()).isEqualTo(news);
+      coalition.invite("newcomer");
+      assertThat(poll.get()).isEmpty();
+      news = way.news();
+      kafka.define(Definitions.run("awaited").build());
+      while (way.news() == news) {
+        Thread.sleep(10);
+      }
+    } finally {
+      stopped.set(true);
+    }
   }
 
   @Test

@@ -57,6 +57,9 @@ final class LogMemory {
   private LogReader reader;
   private boolean isCompared;
 
+  /** While this stays the same, the relay would repeat its answers. */
+  private List<?> lookedAt = List.of();
+
   LogMemory(PartnerHome home, Log log, Consumer<String> say) {
     this.home = home;
     this.log = log;
@@ -75,7 +78,10 @@ final class LogMemory {
    * @param startOver runs when the log is compared with the file: at first, and after it went back
    */
   void look(Runnable startOver) {
-    if (wentBack() && reader != null) {
+    PartnerSets sets = new PartnerSets(home);
+    List<?> now = List.of(relay.news(), sets.answers());
+    boolean hasNews = !now.equals(lookedAt);
+    if (hasNews && wentBack() && reader != null) {
       say.accept("The operator's log went back, as after a restored backup. Reading it again.");
       reader.close();
       reader = null;
@@ -83,8 +89,10 @@ final class LogMemory {
     if (reader == null) {
       begin();
     }
-    PartnerSets sets = new PartnerSets(home);
-    sets.noteDepartures(relay::partners, log::runs);
+    if (hasNews) {
+      sets.noteDepartures(relay::partners, log::runs);
+    }
+    lookedAt = now;
     for (long end = System.nanoTime() + LOOK.toNanos(); System.nanoTime() < end; ) {
       if (!isCompared && reader.hasReachedEnd()) {
         tellOwner();

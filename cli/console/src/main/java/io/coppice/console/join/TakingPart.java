@@ -49,11 +49,12 @@ public final class TakingPart implements AutoCloseable {
 
   /** A thread for each, because one may wait for a person or the relay for days. */
   private final ScheduledExecutorService chores =
-      Executors.newScheduledThreadPool(5, Thread.ofPlatform().daemon().factory());
+      Executors.newScheduledThreadPool(6, Thread.ofPlatform().daemon().factory());
 
   private final SharedDevice device = SharedDevice.forOneAgent();
   private final PartnerHome home;
   private final Log log;
+  private final RelayTransport relay;
   private final OwnData data;
   private final PrintWriter out;
   private final AgentService agent;
@@ -63,6 +64,11 @@ public final class TakingPart implements AutoCloseable {
   /** What questions follow from, as of the last time that they were asked. */
   private List<?> askedAbout = List.of();
 
+  /** The relay's partners, and the count of news when it listed them. */
+  private List<String> invited = List.of();
+
+  private long invitedAt = -1;
+
   /** Why the relay no longer takes this partner; null while it does. */
   private volatile RelayException dismissal;
 
@@ -71,7 +77,8 @@ public final class TakingPart implements AutoCloseable {
     this.log = log;
     this.data = data;
     this.out = out;
-    RelayTransport.of(log.cluster()).onSlowTransfer(out::println);
+    relay = RelayTransport.of(log.cluster());
+    relay.onSlowTransfer(out::println);
     Owner owner = new Owner(home.consent(), new PartnerSets(home));
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
@@ -114,6 +121,7 @@ public final class TakingPart implements AutoCloseable {
     new Readings(home).adoptEarlier(log);
     LogMemory memory = new LogMemory(home, log, this::say);
     every(Duration.ofMillis(500), () -> memory.look(this::startOver));
+    every(Duration.ofSeconds(1), () -> relay.awaitNews(chores::isShutdown));
     every(Duration.ofHours(1), renewal);
     every(Duration.ofSeconds(2), () -> ask(questions, renewal));
     every(data.interval(), this::takeNewData);
@@ -176,7 +184,12 @@ public final class TakingPart implements AutoCloseable {
   private void ask(Questions questions, Runnable renewal) {
     try {
       Set<String> open = keeper.activeRunIds();
-      List<?> now = List.of(questions.invited(), keeper.faults(), agent.faults(), open);
+      long news = relay.news();
+      if (news != invitedAt) {
+        invited = questions.invited();
+        invitedAt = news;
+      }
+      List<?> now = List.of(invited, keeper.faults(), agent.faults(), open);
       if (!now.equals(askedAbout)) {
         questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
         askedAbout = now;

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -25,6 +26,9 @@ import org.apache.kafka.common.errors.InterruptException;
  * records.
  */
 final class RelaySource implements RecordSource {
+
+  /** How long an idle reader relies on {@link RelayTransport#awaitNews}. */
+  private static final int LONGEST_CALM_MINUTES = 10;
 
   private final RelayTransport relay;
   private final Optional<String> runId;
@@ -119,9 +123,19 @@ final class RelaySource implements RecordSource {
 
   private Fetched poll(Map<Place, Long> from) throws InterruptedException {
     int wait = Wire.LONGEST_WAIT_SECONDS;
+    long start = System.nanoTime();
+    CountDownLatch calm = relay.calm();
     try {
       Wire.Index index = index(from, wait).orElseGet(() -> ask("records", from, wait));
       isReceiving = !index.named().isEmpty();
+      boolean isIdle = index.fetched().lag() == 0 && index.fetched().next().equals(from);
+      // Only these readers stay while no run is open.
+      if (isIdle
+          && from.keySet().stream()
+              .allMatch(at -> at.topic() == Topic.RUNS || at.topic() == Topic.ROUNDS)
+          && System.nanoTime() - start > TimeUnit.SECONDS.toNanos(wait - 1)) {
+        var _ = calm.await(LONGEST_CALM_MINUTES, TimeUnit.MINUTES);
+      }
       return relay.downloads().complete(index).orElse(new Fetched(List.of(), from, 1));
     } finally {
       isReceiving = false;

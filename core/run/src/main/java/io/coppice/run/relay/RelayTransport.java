@@ -16,6 +16,9 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -35,6 +38,12 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   /** Numbers of partitions; empty before the first question. */
   private volatile Map<Topic, Integer> partitions = Map.of();
+
+  /** Is counted down when {@link #awaitNews} returns. */
+  private volatile CountDownLatch calm = new CountDownLatch(0);
+
+  private final AtomicLong news = new AtomicLong();
+  private volatile String seen = "nothing";
 
   private RelayTransport(ClusterConfig cluster) {
     this.cluster = cluster;
@@ -96,6 +105,35 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   /** What the relay says about the partners, a line for each. */
   public String partners() {
     return text(Request.get("/v1/partners"));
+  }
+
+  /**
+   * Waits until the log or the partners may have changed. Meanwhile idle readers send no requests
+   * of their own. Only one thread may call it.
+   */
+  public void awaitNews(BooleanSupplier stopped) {
+    calm = new CountDownLatch(1);
+    try {
+      Request request =
+          Request.get("/v1/news/" + seen).waiting(Duration.ofSeconds(Wire.LONGEST_WAIT_SECONDS));
+      for (String before = seen; seen.equals(before) && !stopped.getAsBoolean(); ) {
+        seen = new String(client.ask(request, Duration.ZERO), UTF_8);
+      }
+    } catch (RelayException | IllegalArgumentException e) {
+      seen = "nothing"; // the relay is older, or away: everybody asks for themselves
+    } finally {
+      news.incrementAndGet();
+      calm.countDown();
+    }
+  }
+
+  /** How often {@link #awaitNews} has returned. */
+  public long news() {
+    return news.get();
+  }
+
+  CountDownLatch calm() {
+    return calm;
   }
 
   /** Tells the operator of which runs this partner has seen more than the log has. */

@@ -1,0 +1,48 @@
+package io.coppice.relay;
+
+import io.coppice.run.log.Place;
+import io.coppice.run.relay.Wire;
+import io.coppice.run.user.Digests;
+import io.coppice.schemas.ContentDigest;
+import java.time.Duration;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Supplier;
+
+/** Lets an idle partner wait for any change with one request: of log, partners or relay. */
+final class News {
+
+  /** Other processes change the partners' files, so those must be read again. */
+  private static final Duration LOOK = Duration.ofSeconds(1);
+
+  private final String instance = UUID.randomUUID().toString();
+  private final LogTail tail;
+  private final Supplier<String> partners;
+  private String partnersMark;
+  private long looked = System.nanoTime() - LOOK.toNanos();
+
+  News(LogTail tail, Supplier<String> partners) {
+    this.tail = tail;
+    this.partners = partners;
+  }
+
+  /** A word for the present state, as soon as it differs from one that was seen. */
+  String await(String seen) throws InterruptedException {
+    for (int looks = 0; ; looks++) {
+      Map<Place, Long> ends = tail.next();
+      String now = partnersMark() + ends.values().stream().mapToLong(end -> end).sum();
+      if (!now.equals(seen) || looks == Wire.LONGEST_WAIT_SECONDS) {
+        return now;
+      }
+      var _ = tail.read(ends, LOOK);
+    }
+  }
+
+  private synchronized String partnersMark() {
+    if (System.nanoTime() - looked >= LOOK.toNanos()) {
+      partnersMark = Digests.brief(ContentDigest.ofValues("RelayNews", instance, partners.get()));
+      looked = System.nanoTime();
+    }
+    return partnersMark;
+  }
+}
