@@ -40,7 +40,7 @@ PART_SECONDS = 5  # what a part should take on the link
 MOST_PARTS, MOST_VALUES = 10_000, 200
 LONGEST_INLINE = 1 << 10  # an index only names longer values
 NAMED = -2  # in place of a length: the length and the SHA-256 of the value follow
-MISSING_PARTS = 409
+MISSING_PARTS, ROUND_CLOSED = 409, 410
 START, END = 0, 2**63 - 1  # times, for offsets
 
 
@@ -410,13 +410,16 @@ class Log:
             self.own_schemas[topic] = Schema(int(schema_id), schema)
         return self.own_schemas[topic]
 
-    def write(self, records: list[tuple[str, str, Record]]) -> int:
-        """Writes all records, or none. Each has a place and a key. Returns their bytes."""
+    def write(self, records: list[tuple[str, str, Record]], purpose: str = "") -> int:
+        """Writes all records, or none. Each has a place and a key. Returns their bytes.
+
+        With a purpose such as run=a&round=7, the relay ends the upload with ROUND_CLOSED once it is too late.
+        """
         values = [self.own_schema(place.rsplit("-", 1)[0]).encode(record) for place, _, record in records]
         body = b"".join(packed(place, key, value) for (place, key, _), value in zip(records, values, strict=True))
         for upload in range(PATIENCE):  # a relay that restarts forgets the parts
             try:
-                Upload(self, body, upload > 0).send(records[0][0].rsplit("-", 1)[0])
+                Upload(self, body, upload > 0, purpose).send(records[0][0].rsplit("-", 1)[0])
                 for value in values:
                     if len(value) > LONGEST_INLINE:
                         self.cache.write(hashlib.sha256(value).hexdigest(), value)
@@ -430,7 +433,8 @@ class Log:
 class Upload:
     """A transaction on its way, in parts of a few seconds. The last part commits."""
 
-    def __init__(self, log: Log, body: bytes, has_tried_commit: bool) -> None:
+    def __init__(self, log: Log, body: bytes, has_tried_commit: bool, purpose: str = "") -> None:
+        self.purpose = purpose
         self.log = log
         self.body = body
         self.has_tried_commit = has_tried_commit
@@ -455,10 +459,11 @@ class Upload:
         self.log.part_bytes = size = min(PART_BYTES, max(size, LEAST_PART_BYTES, 2 * len(self.body) // MOST_PARTS))
         part = self.body[self.sent:self.sent + size]
         self.length, self.start = len(part), time.monotonic()
+        purpose = "" if self.has_tried_commit else self.purpose  # the round may have closed with this update
         if self.sent + len(part) < len(self.body):
-            return "PUT", f"{self.path}/{self.parts}", part, False
+            return "PUT", f"{self.path}/{self.parts}?{purpose}".rstrip("?"), part, False
         repeated, self.has_tried_commit = self.has_tried_commit, True
-        return "POST", f"{self.path}?parts={self.parts + 1}", part, repeated
+        return "POST", f"{self.path}?parts={self.parts + 1}&{purpose}".rstrip("&"), part, repeated
 
 
 def offsets(answer: str) -> dict[str, int]:

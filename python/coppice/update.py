@@ -59,7 +59,8 @@ def submit(
           "deltaShards": counts["DELTA"],
           "importanceShards": counts["IMPORTANCE"]})
         for shard in shards]
-    return log.write([*records, (run.place("submissions"), run.id, statement)])
+    purpose = "" if statement.get("unblinds") else f"run={run.id}&round={statement['round']}"
+    return log.write([*records, (run.place("submissions"), run.id, statement)], purpose)
 
 
 def submissions(log: Log, run: Run, since: int, keys: dict[str, bytes]) -> dict[bytes, Record]:

@@ -12,7 +12,7 @@ from coppice.partner import Partner
 from coppice.privacy import Blinder, sensitivity, unit
 from coppice.records import Floats, Record, encode_values
 from coppice.refused import Refused
-from coppice.relay import Log
+from coppice.relay import ROUND_CLOSED, Log, RelayError
 from coppice.run import Run
 from coppice.trainer import Trainer, Work
 from coppice.update import submit
@@ -118,7 +118,13 @@ class LocalWork:
                 values, encoding["delta" if kind == "DELTA" else "importance"])
 
         lengths = {kind: len(vector) for kind, vector in vectors.items()}
-        sent = submit(self.log, self.run, self.partner.key, statement, lengths, encode)
+        try:
+            sent = submit(self.log, self.run, self.partner.key, statement, lengths, encode)
+        except RelayError as e:
+            if e.status != ROUND_CLOSED:
+                raise
+            print(f"Round {number + 1} of run {self.run.id} closed before your update was sent.", flush=True)
+            return
         self.log.write([(self.run.place("metrics"), self.run.id, {"runId": self.run.id, "event": (
             "io.coppice.schemas.AgentRound",
             {"round": number, "agentId": self.partner.agent, "trainSeconds": statement.get("trainSeconds", 0.0),

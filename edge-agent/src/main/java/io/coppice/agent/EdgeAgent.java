@@ -54,6 +54,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.function.Supplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
@@ -450,13 +451,42 @@ public final class EdgeAgent extends Supervised.Work {
     Turn turn = new Turn(round.getRound());
     Optional<ClientUpdate> update = work.compute(model, turn);
     if (update.isPresent() && !stopped) {
-      long start = System.nanoTime();
-      submit(update.get());
-      limit.uploaded(ClientUpdate.secondsSince(start));
-      submittedRound = round.getRound();
-      if (limit.elapsed() > limit.deadline()) {
+      if (!isStillOpen(round.getRound())) {
+        turn.tooSlow("the round closed while it trained");
+      } else if (!upload(update.get())) {
+        LOG.warn(
+            "agent {}: round {} ended before its update was sent",
+            identity.agentId(),
+            round.getRound());
+        if (limit.elapsed() > limit.deadline() / 2) { // else the run was finished early
+          turn.tooSlow("the round closed during its upload");
+        }
+      } else if (limit.elapsed() > limit.deadline()) {
         turn.tooSlow("its update took " + Figures.duration(limit.elapsed()));
       }
+    }
+  }
+
+  /** After its deadline, a round may have closed while the agent trained. */
+  private boolean isStillOpen(int round) throws InterruptedException {
+    if (limit.elapsed() > limit.deadline()) {
+      poll();
+    }
+    return isAsked() && open.getRound() == round;
+  }
+
+  /** Returns false if the round closed meanwhile, or the agent was stopped. */
+  private boolean upload(ClientUpdate update) throws InterruptedException {
+    long start = System.nanoTime();
+    try {
+      submit(update);
+      limit.uploaded(ClientUpdate.secondsSince(start));
+      return true;
+    } catch (CancellationException e) {
+      limit.gaveUp(ClientUpdate.secondsSince(start));
+      return false;
+    } finally {
+      submittedRound = update.round();
     }
   }
 
@@ -540,7 +570,7 @@ public final class EdgeAgent extends Supervised.Work {
     }
     UpdateRecords records = records(update);
     long before = writer.bytesWritten();
-    writer.begin();
+    writer.beginUpdate(update.round(), () -> stopped);
     records.send(writer, log.serdes());
     long bytesUp = writer.bytesWritten() - before;
     long bytesDown = follower.bytesRead() - bytesDownReported;

@@ -35,6 +35,11 @@ final class TimeLimit {
     upload = seconds;
   }
 
+  /** Notes an upload that would have taken longer than this. */
+  void gaveUp(double seconds) {
+    upload = Math.max(upload, seconds);
+  }
+
   /** Seconds from the opening of the round to its deadline. */
   double deadline() {
     return deadline;

@@ -2,17 +2,19 @@ package io.coppice.relay;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.kafka.common.errors.SerializationException;
 
 /**
- * Limits what an agent or keeper writes until its run closes the next round. Records for other
- * rounds than the open one are not refused outright: the ledger must name a straggler's update.
+ * Limits what an agent or keeper writes until its run closes the next round. An upload that names a
+ * closed round ends early. Other late records pass, and the ledger rejects them.
  */
 final class Allowances {
 
@@ -44,6 +46,9 @@ final class Allowances {
   /** When all that a writer has written will be forgotten. */
   private final Map<Writer, Long> forgotten = new ConcurrentHashMap<>();
 
+  /** By run: the last round that takes no more updates, as far as this relay has seen it. */
+  private final Map<String, Integer> closed = new ConcurrentHashMap<>();
+
   Allowances(LogSerdes serdes) {
     this.serdes = serdes;
   }
@@ -52,13 +57,25 @@ final class Allowances {
   void follow(Entry entry) {
     try {
       if (entry.topic() == Topic.ROUNDS
-          && serdes.rounds.deserialize("", entry.value()) instanceof LedgerEntry ledger
-          && ledger.getEvent() instanceof RoundClosed) {
-        forgotten.keySet().removeIf(writer -> writer.run().equals(ledger.getRunId()));
+          && serdes.rounds.deserialize("", entry.value()) instanceof LedgerEntry ledger) {
+        String run = ledger.getRunId();
+        switch (ledger.getEvent()) {
+          case RoundClosed event -> {
+            closed.put(run, event.getRound());
+            forgotten.keySet().removeIf(writer -> writer.run().equals(run));
+          }
+          case ContributorsNamed event -> closed.put(run, event.getRound());
+          case RunFinished _ -> closed.put(run, Integer.MAX_VALUE);
+          default -> {}
+        }
       }
     } catch (SerializationException e) {
       // It closes no round, and those who follow its run report it.
     }
+  }
+
+  boolean isClosed(String run, long round) {
+    return round <= closed.getOrDefault(run, Integer.MIN_VALUE);
   }
 
   /**

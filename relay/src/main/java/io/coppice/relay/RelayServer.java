@@ -69,6 +69,7 @@ import org.slf4j.LoggerFactory;
  *  GET  /v1/values?at=masks-1@3,masks-1@5&skip=80   such values, without their first bytes
  *  PUT  /v1/writes/{id}/{part}                      one part of a transaction
  *  POST /v1/writes/{id}?parts=3                     the last part; commits
+ *       both may add run=a&round=7                  410 once that round takes no more updates
  *
  *  All but records, indexes, values and parts is text. Other statuses than 200 come with a sentence.
  */
@@ -280,11 +281,13 @@ public final class RelayServer implements Service {
       case "GET index" -> new Deliveries(reads, partner, request).index();
       case "GET values" -> new Deliveries(reads, partner, request).values();
       case "PUT writes" -> {
+        checkOpen(partner, request);
         int part = (int) Request.number(request.word(1), Wire.MOST_PARTS);
         writes.upload(partner, request.word(0), part, request.upload());
         yield bytes("Kept.");
       }
       case "POST writes" -> {
+        checkOpen(partner, request);
         int parts = (int) Request.number(request.value("parts"), Wire.MOST_PARTS);
         yield bytes(
             String.valueOf(
@@ -293,6 +296,14 @@ public final class RelayServer implements Service {
       }
       default -> throw Refusal.of(404, "A relay has no '%s'.", request.route());
     };
+  }
+
+  private void checkOpen(Partner partner, Request request) {
+    if (request.find("round").isPresent()) {
+      String text = request.value("round");
+      long round = text.equals("-1") ? -1 : Request.number(text, Integer.MAX_VALUE);
+      writes.checkOpen(partner, request.word(0), request.value("run"), round);
+    }
   }
 
   private static byte[] bytes(String text) {

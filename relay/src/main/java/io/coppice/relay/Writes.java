@@ -124,6 +124,14 @@ final class Writes implements AutoCloseable {
     return writer.fault();
   }
 
+  /** Ends an upload that nobody needs. */
+  void checkOpen(Partner partner, String id, String run, long round) {
+    if (allowances.isClosed(run, round)) {
+      uploads.forget(new Id(partner.name(), id));
+      throw Refusal.of(410, "Round %d of run %s takes no more updates.", round, run);
+    }
+  }
+
   /** Keeps a part until the commit. */
   void upload(Partner partner, String id, int part, Spool body) throws IOException {
     Id upload = new Id(partner.name(), id);

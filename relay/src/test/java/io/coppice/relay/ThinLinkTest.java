@@ -1,6 +1,7 @@
 package io.coppice.relay;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.log.Log;
@@ -16,7 +17,10 @@ import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.relay.Wire;
 import io.coppice.schemas.AgentPresent;
+import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -30,6 +34,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -37,6 +42,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -203,6 +209,33 @@ class ThinLinkTest {
     assertUploadedOnce(250_000);
     assertThat(link.cuts).hasValueGreaterThan(1);
     assertThat(link.down).hasValueLessThan(100_000);
+  }
+
+  @Test
+  void uploadEndsWhenItsRoundCloses() {
+    link.cutEvery = 100_000;
+    link.beforeCut =
+        () -> {
+          link.cutEvery = Long.MAX_VALUE;
+          try (var writer = new TransactionalWriter(kafka.cluster(), "coordinator", name);
+              LogReader reader = new LogReader(log.cluster(), name)) {
+            reader.followSince(List.of(Topic.ROUNDS), RecordSource.END);
+            var named = new ContributorsNamed(7, CloseReason.DEADLINE, List.of(), Instant.now());
+            writer.begin();
+            writer.sendByRun(
+                Topic.ROUNDS, kafka.serdes().rounds, name, new LedgerEntry(name, named));
+            writer.commit();
+            reader.poll(Duration.ofMinutes(1)); // until the relay knows it
+          }
+        };
+    assertThatThrownBy(() -> upload(900_000, writer -> writer.beginUpdate(7, () -> false)))
+        .isInstanceOf(CancellationException.class)
+        .hasMessage("Round 7 of run %s takes no more updates.", name);
+    assertThat(link.up).hasValueLessThan(300_000);
+    assertThatThrownBy(() -> upload(10, writer -> writer.beginUpdate(8, () -> true)))
+        .isInstanceOf(CancellationException.class);
+    upload(50_000, writer -> writer.beginUpdate(8, () -> false));
+    assertUploadedOnce(50_000);
   }
 
   @Test

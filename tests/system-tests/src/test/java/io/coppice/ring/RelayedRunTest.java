@@ -1,5 +1,7 @@
 package io.coppice.ring;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners;
 import io.coppice.relay.RelayServer;
@@ -38,7 +40,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 @ExtendWith(SharedRing.class)
-@EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
 class RelayedRunTest {
 
   private static final String PASSWORD = "clinic:secret";
@@ -114,8 +115,31 @@ class RelayedRunTest {
     return run;
   }
 
+  @Test
+  void slowAgentDropsItsLateUpdateAndIsAskedAgain() throws Exception {
+    Log way = join("agent-1");
+    ring.setWays(name -> name.equals("agent-1") ? way : ring.kafka());
+    proxy.holdUploadsAfter(100_000);
+    RunDefinition run =
+        ring.define(TestRuns.small("late-upload", 3, new Participation(2, 2, 1000L, null)).build());
+    ring.startAgent(run, "agent-0");
+    ring.startAgent(run, "agent-1");
+    ring.await("the upload has begun", proxy::hasHeld);
+    ring.await(run, "one update is there", log -> log.hasSubmitted("agent-0", 0));
+    ring.stopAgent("agent-0"); // so later rounds need agent-1
+    ring.startAgent(run, "agent-2"); // completes the quorum
+
+    ring.await(run, "the round closes", log -> log.hasClosed(0));
+    way.state(run); // the relay has seen that, too
+    proxy.holdUploadsAfter(Long.MAX_VALUE);
+    RunLog log = ring.finish(run);
+    assertThat(log.hasSubmitted("agent-1", 0)).isFalse();
+    assertThat(log.roundsOf("agent-1")).contains(2);
+  }
+
   /** A measurement for docs/performance.md. Other programs disturb it, so it proves nothing. */
   @Test
+  @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
   void howLongRoundsTake(@TempDir Path memory) throws Exception {
     double direct = secondsPerRound("direct", memory.resolve("direct"));
     ring.stopKeepers();

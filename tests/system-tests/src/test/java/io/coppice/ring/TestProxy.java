@@ -3,6 +3,7 @@ package io.coppice.ring;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.testing.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,6 +11,7 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -26,6 +28,8 @@ final class TestProxy implements AutoCloseable {
   private final String password;
   private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
   private final AtomicInteger tunnels = new AtomicInteger();
+  private volatile long mostUp = Long.MAX_VALUE;
+  private volatile boolean hasHeld;
 
   /**
    * @param target the only port that it connects to
@@ -45,6 +49,15 @@ final class TestProxy implements AutoCloseable {
   /** Connections that it has passed on. */
   int tunnels() {
     return tunnels.get();
+  }
+
+  /** Holds back each connection that has uploaded this much, until a higher limit is set. */
+  void holdUploadsAfter(long bytes) {
+    mostUp = bytes;
+  }
+
+  boolean hasHeld() {
+    return hasHeld;
   }
 
   /** Cuts all connections at once. */
@@ -112,10 +125,10 @@ final class TestProxy implements AutoCloseable {
           Thread.ofVirtual()
               .start(
                   () -> {
-                    copy(relay, client);
+                    copy(relay, client, false);
                     closeQuietly(client);
                   });
-      copy(client, relay);
+      copy(client, relay, true);
       closeQuietly(relay);
       down.join();
     } catch (InterruptedException e) {
@@ -123,9 +136,18 @@ final class TestProxy implements AutoCloseable {
     }
   }
 
-  private static void copy(Socket from, Socket to) {
+  private void copy(Socket from, Socket to, boolean isUp) {
     try {
-      from.getInputStream().transferTo(to.getOutputStream());
+      byte[] bytes = new byte[16 << 10];
+      long all = 0;
+      for (int n; (n = from.getInputStream().read(bytes)) > 0; ) {
+        all += n;
+        while (isUp && all > mostUp && !from.isClosed()) {
+          hasHeld = true;
+          Await.pause(Duration.ofMillis(50));
+        }
+        to.getOutputStream().write(bytes, 0, n);
+      }
     } catch (IOException e) {
       // One of the two has cut the connection.
     }

@@ -2,16 +2,21 @@ package io.coppice.console.common;
 
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -19,12 +24,37 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Settings of a private run that follow from the partners of a coalition. */
+/** Settings of a run that follow from the partners of a coalition. */
 public final class CoalitionDefaults {
 
   private static final String AGENTS = "agents.trusted-keys";
 
+  /** 64 kbit/s. */
+  private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;
+
   private CoalitionDefaults() {}
+
+  /**
+   * Gives a run whose deadline nobody has chosen twice the time of its transfers on a thin link, up
+   * to an hour. That costs little: a round closes as soon as all have answered.
+   */
+  public static void fitDeadline(RunDraft draft, TrainingRun definition) {
+    RunDefinition run = RunDefinition.of(definition, 0);
+    long minute = Duration.ofMinutes(1).toMillis();
+    if (draft.text("agents.deadline").isEmpty()
+        && run.algorithm().trainsNetwork()
+        && definition.getParticipation().getDeadlineMillis() == minute) {
+      long bytes =
+          2 * bytes(run, ShardKind.DELTA)
+              + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
+      long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
+      definition.getParticipation().setDeadlineMillis(minutes * minute);
+    }
+  }
+
+  private static long bytes(RunDefinition run, ShardKind kind) {
+    return LogTensors.encoding(run.encoding(kind)).mostBytes(run.layout().size());
+  }
 
   /**
    * A copy of a draft that names all partners and their agents, unless it does already.

@@ -132,6 +132,9 @@ final class RunStartCommand extends Subcommand {
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
     }
     var weights = next == null ? draft.weights(run) : next.addWeights(run);
+    if (coalition.isPresent()) {
+      CoalitionDefaults.fitDeadline(draft, run);
+    }
     notes.forEach(out::println);
     DataDefaults.explain(choices, draft, out);
     if (RunDefinition.hasDifferentialPrivacy(run)) {
@@ -144,6 +147,12 @@ final class RunStartCommand extends Subcommand {
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(topics.sizing()));
     Log log = Log.of(cluster.config());
+    if (ifAbsent && coalition.isPresent() && draft.text("agents.deadline").isEmpty()) {
+      // The run may be from a version whose default did not follow the network.
+      log.find(Optional.of(run.getRunId()))
+          .map(old -> old.definition().getParticipation().getDeadlineMillis())
+          .ifPresent(run.getParticipation()::setDeadlineMillis);
+    }
     if (coalition.isPresent()
         && data != null
         && ImportedNetwork.isComputable(run)

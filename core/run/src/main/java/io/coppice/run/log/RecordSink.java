@@ -1,6 +1,7 @@
 package io.coppice.run.log;
 
 import io.coppice.schemas.Topic;
+import java.util.function.BooleanSupplier;
 
 /** Writes records to a log, wherever it is: all of a transaction, or none. Used by one thread. */
 public interface RecordSink extends AutoCloseable {
@@ -9,6 +10,15 @@ public interface RecordSink extends AutoCloseable {
   int partitions(Topic topic);
 
   void begin();
+
+  /**
+   * Begins the transaction of an update. A sink that retries does so while the round is open. Then,
+   * or once it is stopped, {@link #commit} throws a {@link
+   * java.util.concurrent.CancellationException}.
+   */
+  default void beginUpdate(String runId, int round, BooleanSupplier stopped) {
+    begin();
+  }
 
   /** Adds a record to the transaction. A failure surfaces in {@link #commit}. */
   void send(Place place, String key, byte[] value);

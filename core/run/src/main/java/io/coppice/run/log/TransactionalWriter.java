@@ -13,6 +13,7 @@ import java.time.Instant;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.apache.avro.specific.SpecificRecord;
 
@@ -58,6 +59,11 @@ public final class TransactionalWriter implements AutoCloseable {
 
   public void begin() {
     sink.begin();
+  }
+
+  /** See {@link RecordSink#beginUpdate}. */
+  public void beginUpdate(int round, BooleanSupplier stopped) {
+    sink.beginUpdate(runId, round, stopped);
   }
 
   /** Adds a record of a topic by run to the transaction. */

@@ -12,6 +12,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
+import java.util.function.BooleanSupplier;
 
 /**
  * Writes through a relay. A transaction travels in parts, so a broken connection costs little. The
@@ -21,6 +23,8 @@ final class RelaySink implements RecordSink {
 
   /** The relay asks for parts that it does not have. */
   private static final int MISSING_PARTS = 409;
+
+  private static final int ROUND_CLOSED = 410;
 
   private final RelayTransport relay;
 
@@ -45,6 +49,11 @@ final class RelaySink implements RecordSink {
   /** Whether the relay may have committed the transaction already. */
   private boolean hasTriedCommit;
 
+  /** Names the run and round of an update to the relay; empty in other transactions. */
+  private String purpose;
+
+  private BooleanSupplier stopped;
+
   /** Follows the link. */
   private int partBytes = 2 * Wire.LEAST_PART_BYTES;
 
@@ -63,7 +72,16 @@ final class RelaySink implements RecordSink {
     pieces.clear();
     bytes = 0;
     hasTriedCommit = false;
+    purpose = "";
+    stopped = () -> false;
     startOver();
+  }
+
+  @Override
+  public void beginUpdate(String runId, int round, BooleanSupplier stopped) {
+    begin();
+    this.purpose = "run=" + runId + "&round=" + round;
+    this.stopped = stopped;
   }
 
   private void startOver() {
@@ -105,7 +123,9 @@ final class RelaySink implements RecordSink {
         }
         progress.reached(sent);
       } catch (RelayException e) {
-        if (e.status() != MISSING_PARTS) {
+        if (e.status() == ROUND_CLOSED) {
+          throw new CancellationException(e.getMessage());
+        } else if (e.status() != MISSING_PARTS) {
           throw e;
         }
         startOver();
@@ -127,7 +147,7 @@ final class RelaySink implements RecordSink {
     }
 
     String send() {
-      byte[] answer = relay.client().upload(this::nextTry, false);
+      byte[] answer = relay.client().upload(this::nextTry, !purpose.isEmpty());
       double fitting = (double) PART_TIME.toNanos() / (System.nanoTime() - start);
       if (body.length >= partBytes || fitting < 1) { // a short rest says little about the link
         partBytes = (int) Math.min(body.length * Math.min(fitting, 8), Wire.PART_BYTES);
@@ -138,12 +158,19 @@ final class RelaySink implements RecordSink {
     }
 
     private Request nextTry() {
+      if (stopped.getAsBoolean()) {
+        throw new CancellationException("The upload was stopped.");
+      }
       int least = Math.clamp(2 * bytes / Wire.MOST_PARTS, Wire.LEAST_PART_BYTES, Wire.PART_BYTES);
       partBytes = Math.max(least, body == null ? partBytes : body.length / 4);
       body = unsent((int) Math.min(partBytes, bytes - sent));
       start = System.nanoTime();
       boolean commits = mayCommit && sent + body.length == bytes;
       String path = "/v1/writes/" + id + (commits ? "?parts=" + (parts + 1) : "/" + parts);
+      if (!purpose.isEmpty()
+          && !hasTriedCommit) { // else the round may have closed with this update
+        path += (commits ? "&" : "?") + purpose;
+      }
       Request request =
           new Request(commits ? "POST" : "PUT", path, body, PART_TIME, hasTriedCommit);
       hasTriedCommit |= commits;

@@ -28,7 +28,7 @@ import org.apache.kafka.common.errors.InterruptException;
 final class RelaySource implements RecordSource {
 
   /** How long an idle reader relies on {@link RelayTransport#awaitNews}. */
-  private static final int LONGEST_CALM_MINUTES = 10;
+  private static final int LONGEST_CALM_MINUTES = 60;
 
   private final RelayTransport relay;
   private final Optional<String> runId;
