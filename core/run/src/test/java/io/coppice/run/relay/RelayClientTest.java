@@ -5,16 +5,58 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.Place;
+import io.coppice.run.log.RecordSource;
 import io.coppice.run.relay.RelayClient.Request;
+import io.coppice.schemas.Topic;
 import io.coppice.schemas.keys.KeyFile;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class RelayClientTest {
+
+  @Test
+  void olderRelaySendsWholeRecords(@TempDir Path directory) throws Exception {
+    Place place = new Place(Topic.MASKS, 0);
+    var entry = new LogReader.Entry(Topic.MASKS, 0, 0, 0, "a", new byte[5000]);
+    var sent = new RecordSource.Fetched(List.of(entry), Map.of(place, 1L), 0);
+    HttpServer relay = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    for (String route : List.of("challenge", "login", "records")) {
+      relay.createContext(
+          "/v1/" + route,
+          exchange -> {
+            exchange.sendResponseHeaders(200, 0);
+            if (route.equals("records")) {
+              Wire.write(sent, false, exchange.getResponseBody());
+            }
+            exchange.close();
+          });
+    }
+    relay.start();
+    Path key = directory.resolve("key.pem");
+    KeyFile.create(key);
+    String address = "http://127.0.0.1:" + relay.getAddress().getPort();
+    RelayTransport way =
+        RelayTransport.of(
+            new Membership(address, "east", key, Optional.empty(), Optional.empty()).cluster());
+    try (RecordSource source = way.source("a")) {
+      assertThat(source.fetch(Map.of(place, 0L), Duration.ofMinutes(1)))
+          .usingRecursiveComparison()
+          .isEqualTo(sent);
+      way.awaitNews(() -> false);
+      assertThat(way.news()).as("without news, anything may have changed").isOne();
+    } finally {
+      relay.stop(0);
+    }
+  }
 
   /** A relay refuses a login that was repeated, or whose challenge is from before its restart. */
   @Test
