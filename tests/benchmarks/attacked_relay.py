@@ -80,6 +80,8 @@ def attacks(evil):
         "writes": (32, lambda c: evil.write(c, str(uuid.uuid4()))),
         "repeated-writes": (32, lambda c: evil.write(c, str(uuid.uuid4()), **{"Coppice-Repeated": "true"})),
         "large-writes": (8, lambda c: evil.write(c, "y" * 800_000)),
+        "large-indexes": (32, lambda c: evil.ask(c, "GET", f"/v1/index?from={evil.metrics}@0&wait=0")),
+        "blocked-values": (300, lambda c: evil.ask(c, "GET", "/v1/values?at=updates-0@0&skip=0")),
         "large-reads": (8, lambda c: evil.ask(c, "GET", f"/v1/records?from={evil.metrics}@0&wait=0")),
         "unread-answers": (4, lambda c: evil.leave_open(
             f"GET /v1/records?from={evil.metrics}@0&wait=0 HTTP/1.1\r\n{token}\r\n")),

@@ -37,16 +37,11 @@ import picocli.CommandLine;
  * What broker and relay need for the agents of a run: {@code tests/benchmarks/run relay 400}. The
  * agents are light: they read the whole run and send updates of 50 kB, but do not train. Broker and
  * relay are processes of their own. Each agent is a partner of its own, with connections of its
- * own.
+ * own. Two more numbers change the kB of an update and the rounds.
  */
 public final class RelayLoad {
 
   private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
-
-  /** Java compiles what runs often. In early rounds, that takes more time than the work. */
-  private static final int WARM_UP = 20;
-
-  private static final int ROUNDS = 20;
 
   private static final int AT_A_TIME = 8;
 
@@ -54,6 +49,7 @@ public final class RelayLoad {
   private static final int MOST_DIRECT = 400;
 
   private final Path directory;
+  private final Load size;
   private final int agents;
   private final Log log;
   private final KeyPair key;
@@ -61,9 +57,12 @@ public final class RelayLoad {
   private final List<Thread> threads = new ArrayList<>();
   private volatile Throwable failure;
 
-  private RelayLoad(Path directory, int agents, ClusterConfig cluster) {
+  private record Load(int agents, int kilobytes, int rounds) {}
+
+  private RelayLoad(Path directory, Load size, ClusterConfig cluster) {
+    this.size = size;
     this.directory = directory;
-    this.agents = agents;
+    this.agents = size.agents();
     this.log = Log.of(cluster);
     this.key = KeyFile.create(directory.resolve("key.pem"));
   }
@@ -83,10 +82,14 @@ public final class RelayLoad {
         System.out.println(
             "agents  way     part    CPU ms per agent and round  memory MB  s per round");
         int agents = Integer.parseInt(arguments[0]);
+        Load size =
+            arguments.length < 3
+                ? new Load(agents, 50, 40)
+                : new Load(agents, Integer.parseInt(arguments[1]), Integer.parseInt(arguments[2]));
         if (agents <= MOST_DIRECT) {
-          measure(agents, false);
+          measure(size, false);
         }
-        measure(agents, true);
+        measure(size, true);
         System.exit(0);
       }
     }
@@ -96,13 +99,13 @@ public final class RelayLoad {
     return List.of(arguments).subList(1, arguments.length).toArray(String[]::new);
   }
 
-  private static void measure(int agents, boolean isRelayed) throws Exception {
+  private static void measure(Load size, boolean isRelayed) throws Exception {
     Path directory = Files.createTempDirectory("coppice-relay-load-");
     Process broker = start("broker", directory.toString());
     try {
       String[] addresses = broker.inputReader().readLine().split(" ");
       RelayLoad load =
-          new RelayLoad(directory, agents, new ClusterConfig(addresses[0], addresses[1]));
+          new RelayLoad(directory, size, new ClusterConfig(addresses[0], addresses[1]));
       load.measured.add(broker);
       load.measure(isRelayed);
     } finally {
@@ -119,7 +122,8 @@ public final class RelayLoad {
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow",
             "-XX:+UseSerialGC",
-            "-Xmx700m",
+            arguments[0].equals("relay") ? "-Xmx300m" : "-Xmx700m",
+            "-XX:+ExitOnOutOfMemoryError",
             "-cp",
             System.getProperty("java.class.path"),
             RelayLoad.class.getName()));
@@ -135,15 +139,17 @@ public final class RelayLoad {
   }
 
   private void measure(boolean isRelayed) throws Exception {
-    // A network of 25,000 parameters, which are two bytes each in an update.
+    // Java compiles what runs often. In early rounds, that takes more time than the work.
+    int rounds = size.rounds() / 2;
+    // Each input has two parameters, which are two bytes each in an update.
     RunDefinition run =
         AggregationBenchmark.define(
             log,
             agents,
             "model.network=logistic",
-            "model.input=[12500, 1, 1]",
+            "model.input=[" + 250 * size.kilobytes() + ", 1, 1]",
             "model.classes=2",
-            "rounds=" + (WARM_UP + ROUNDS + 1));
+            "rounds=" + (2 * rounds + 1));
     try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
         LogReader reader = new LogReader(log.cluster())) {
 
@@ -158,11 +164,11 @@ public final class RelayLoad {
         threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joining)));
       }
       reader.followFromStart(Topic.ROUNDS);
-      awaitRound(reader, log.serdes(), WARM_UP);
+      awaitRound(reader, log.serdes(), rounds);
       long begin = System.nanoTime();
       List<Duration> before = measured.stream().map(RelayLoad::cpuTime).toList();
-      awaitRound(reader, log.serdes(), WARM_UP + ROUNDS);
-      double seconds = (System.nanoTime() - begin) / 1e9 / ROUNDS;
+      awaitRound(reader, log.serdes(), 2 * rounds);
+      double seconds = (System.nanoTime() - begin) / 1e9 / rounds;
       for (int p = 0; p < measured.size(); p++) {
         Duration used = cpuTime(measured.get(p)).minus(before.get(p));
         System.out.printf(
@@ -170,7 +176,7 @@ public final class RelayLoad {
             agents,
             isRelayed ? "relay" : "direct",
             p == 0 ? "broker" : "relay",
-            used.toNanos() / 1e6 / agents / ROUNDS,
+            used.toNanos() / 1e6 / agents / rounds,
             mostMegabytes(measured.get(p)),
             seconds);
       }
@@ -190,6 +196,7 @@ public final class RelayLoad {
     try (ServerSocket free = new ServerSocket(0)) {
       port = free.getLocalPort();
     }
+    Files.createFile(directory.resolve("record-cache")); // or all agents would share one cache
     Path home = directory.resolve("coalition");
     measured.add(
         start(
