@@ -87,7 +87,7 @@ public final class Anonymity {
   }
 
   /** Leaves nobody more samples than five people have. */
-  private static Dataset withoutDominantPeople(Dataset data) {
+  public static Dataset withoutDominantPeople(Dataset data) {
     int[][] people = data.records();
     int[] sizes = Arrays.stream(people).mapToInt(samples -> samples.length).sorted().toArray();
     int most = sizes.length < LEAST_PEOPLE ? 0 : sizes[sizes.length - LEAST_PEOPLE];

@@ -63,7 +63,7 @@ public record DataSpec(
   public static final double USUAL_LEFT_OUT = 0.05;
 
   /** Characters. */
-  static final int LONGEST_NAME = 200;
+  public static final int LONGEST_NAME = 200;
 
   private static final ObjectMapper JSON =
       JsonMapper.builder()

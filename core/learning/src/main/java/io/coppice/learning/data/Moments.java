@@ -5,6 +5,7 @@ import java.math.MathContext;
 import java.math.RoundingMode;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -33,6 +34,13 @@ public final class Moments {
         channels.stream().map(Moments::deviation).toList());
   }
 
+  /** From how often each number occurs, at least once. */
+  public static Moments of(Map<Double, Long> counts) {
+    Moments moments = new Moments();
+    counts.forEach(moments::add);
+    return moments;
+  }
+
   public static Moments of(double[] numbers) {
     Moments moments = new Moments();
     Arrays.stream(numbers).forEach(moments::add);
@@ -58,11 +66,16 @@ public final class Moments {
         .toArray();
   }
 
-  /** Welford's method needs one pass, and large means do not swallow the deviation. */
   private void add(double number) {
+    add(number, 1);
+  }
+
+  /** Welford's method needs one pass, and large means do not swallow the deviation. */
+  private void add(double number, long times) {
     double distance = number - mean;
-    mean += distance / ++count;
-    squares += distance * (number - mean);
+    count += times;
+    mean += distance * times / count;
+    squares += distance * times * (number - mean);
   }
 
   /** With the digits that matter beside the deviation, however large it is. */

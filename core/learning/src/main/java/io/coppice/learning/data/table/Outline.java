@@ -168,6 +168,10 @@ public final class Outline {
    *     privacy, because one record can make a class frequent
    */
   public List<String> differences(DataSpec spec, boolean isStrict) {
+    return differences(spec, isStrict, true);
+  }
+
+  private List<String> differences(DataSpec spec, boolean isStrict, boolean setsWords) {
     Notes found = new Notes();
     Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
     if (named.isPresent() && label.isPresent() && !named.equals(label)) {
@@ -175,13 +179,14 @@ public final class Outline {
     } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
       compare(named.get(), spec.target().isPresent(), found);
     }
-    if (isStrict && spec.target().isEmpty()) {
+    if (isStrict && setsWords && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
       lacking.removeIf(new Vocabulary(spec.classes())::contains);
       found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
     }
     for (Feature feature : spec.columns()) {
       find(feature.name())
+          .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
           .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
     }
     long readable =
@@ -195,6 +200,11 @@ public final class Outline {
         "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination.",
         spec.columns().size());
     return found.list();
+  }
+
+  /** The same for statistics, whose sums will tell the classes, and which columns have words. */
+  public List<String> differencesOfStatistics(DataSpec spec) {
+    return differences(spec, true, false);
   }
 
   private Optional<Column> find(String name) {

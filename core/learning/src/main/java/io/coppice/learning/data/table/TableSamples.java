@@ -198,6 +198,11 @@ public record TableSamples(
     return classes.column().map(Column::name);
   }
 
+  /** Whether a column that is of no use here may have values elsewhere, and names nobody. */
+  public boolean mayHelpElsewhere(String column) {
+    return table.column(column).role() == Role.VALUES && !Role.mayName(column);
+  }
+
   /** Whether nobody has chosen the label. */
   public boolean isLabelGuessed() {
     return table.options().label().isEmpty();

@@ -1,0 +1,212 @@
+package io.coppice.learning.statistics;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Target;
+import io.coppice.learning.data.table.TableSamples;
+import io.coppice.learning.data.table.ValueGroup;
+import java.nio.LongBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.stream.IntStream;
+
+/**
+ * What federated statistics ask of every table, and how the answers become vectors that can be
+ * summed. docs/statistics.md describes them.
+ *
+ * @param spec names the columns and the label. Numbers get a histogram. Categories and classes get
+ *     their words, too; the words and the scaling in it do not matter
+ */
+public record StatisticsQuery(DataSpec spec) {
+
+  public static final int ROUNDS = 3;
+
+  /** An agent sends 12 kB for a column of numbers, and 29 kB for one with words. */
+  public static final int MOST_COLUMNS = 1000;
+
+  /** Larger counts are garbage, and could overflow. */
+  private static final long MOST_ROWS = 1L << 40;
+
+  /**
+   * Asks for all columns of a table that may help, also those that are empty or constant there. It
+   * tells their names and the classes, but no word and no figure.
+   *
+   * @param proposed what that table suggests by itself
+   */
+  public static StatisticsQuery of(Dataset table, DataSpec proposed) {
+    List<String> ignored = new ArrayList<>(proposed.ignored());
+    List<Feature> columns = new ArrayList<>();
+    for (String name : table.features()) {
+      Optional<Feature> used =
+          proposed.columns().stream().filter(c -> c.name().equals(name)).findAny();
+      if (used.filter(Feature.Number.class::isInstance).isPresent()) {
+        columns.add(new Feature.Number(name, 0, 1, OptionalDouble.empty()));
+      } else if (used.isPresent() || TableSamples.of(table).orElseThrow().mayHelpElsewhere(name)) {
+        columns.add(new Feature.Category(name, List.of("*")));
+        ignored.remove(name);
+      }
+    }
+    return new StatisticsQuery(
+        new DataSpec(
+            proposed.label(),
+            proposed.classes(),
+            null,
+            columns,
+            ignored,
+            null,
+            null,
+            null,
+            null,
+            proposed.target().map(_ -> new Target(0, 1, ""))));
+  }
+
+  /** With the label, which is the last one. */
+  private int columns() {
+    return spec.columns().size() + 1;
+  }
+
+  private boolean hasWords(int column) {
+    return column == spec.columns().size()
+        ? spec.target().isEmpty()
+        : spec.columns().get(column) instanceof Feature.Category;
+  }
+
+  /**
+   * Length of a round's sum: a histogram per column, and in round 0 also the rows and all words.
+   */
+  public int length(int round) {
+    int sketches = (int) IntStream.range(0, columns()).filter(this::hasWords).count();
+    return columns() * Histogram.CELLS + (round == 0 ? 1 + sketches * WordSketch.LENGTH : 0);
+  }
+
+  /**
+   * What an agent sends.
+   *
+   * @param groups from {@link ValueGroup#of}
+   * @param totals the sums of all earlier rounds
+   */
+  public long[] answer(List<List<ValueGroup>> groups, List<long[]> totals) {
+    LongBuffer answer = LongBuffer.allocate(length(totals.size()));
+    for (int c = 0; c < columns(); c++) {
+      answer.put(histogram(c, totals).count(groups.get(c)));
+    }
+    if (totals.isEmpty()) {
+      answer.put(
+          groups.stream()
+              .mapToLong(column -> column.stream().mapToLong(ValueGroup::rows).sum())
+              .max()
+              .orElse(0));
+      IntStream.range(0, columns())
+          .filter(this::hasWords)
+          .forEach(c -> answer.put(sketch(groups.get(c))));
+    }
+    return answer.array();
+  }
+
+  private static long[] sketch(List<ValueGroup> groups) {
+    Map<String, Long> words = new HashMap<>();
+    for (ValueGroup group : groups) {
+      group
+          .word()
+          .filter(StatisticsQuery::isWord)
+          .ifPresent(word -> words.merge(word, group.rows(), Long::sum));
+    }
+    return WordSketch.of(words);
+  }
+
+  /** Longer texts, and those that would command a terminal, count as "other". */
+  private static boolean isWord(String text) {
+    return text.length() <= DataSpec.LONGEST_NAME
+        && text.equals(text.strip())
+        && text.chars().noneMatch(Character::isISOControl);
+  }
+
+  private static Histogram histogram(int column, List<long[]> totals) {
+    Histogram histogram = Histogram.START;
+    for (int round = 0; round < totals.size(); round++) {
+      long[] counts =
+          Arrays.stream(totals.get(round), column * Histogram.CELLS, (column + 1) * Histogram.CELLS)
+              .map(count -> Math.clamp(count, 0, MOST_ROWS))
+              .toArray();
+      histogram = round == 0 ? Histogram.of(counts) : histogram.refined(counts);
+    }
+    return histogram;
+  }
+
+  /**
+   * Reads the result. Every reader gets the same bits.
+   *
+   * @param totals the sums of all {@link #ROUNDS}
+   * @throws DataFormatException if they have no rows, or cannot be counts
+   */
+  public TableStatistics read(List<long[]> totals) {
+    int at = columns() * Histogram.CELLS;
+    long rows = totals.getFirst()[at++];
+    if (rows == 0) {
+      throw new DataFormatException(
+          "No rows were counted: no agent has five people, or a sum is void.");
+    }
+    List<Distribution> all = new ArrayList<>();
+    for (int c = 0; c < columns(); c++) {
+      Map<String, Long> words = new HashMap<>();
+      if (hasWords(c)) {
+        words.putAll(
+            WordSketch.read(Arrays.copyOfRange(totals.getFirst(), at, at + WordSketch.LENGTH)));
+        words.keySet().removeIf(word -> !isWord(word));
+        at += WordSketch.LENGTH;
+      }
+      boolean isLabel = c == spec.columns().size();
+      String name = isLabel ? spec.label().orElse("label") : spec.columns().get(c).name();
+      Distribution.Numbers numbers =
+          new Distribution.Numbers(name, rows, histogram(c, totals).values());
+      Distribution.Words texts =
+          Distribution.Words.of(name, rows, words, isLabel ? spec.classes() : List.of());
+      if (rows > MOST_ROWS || numbers.missing() < 0 || texts.other() < 0) {
+        throw new DataFormatException(
+            "The counts of %s do not add up: an agent or a keeper has sent garbage.", name);
+      }
+      all.add(!hasWords(c) || (!isLabel && areNumbers(numbers, texts)) ? numbers : texts);
+    }
+    return new TableStatistics(spec, all.subList(0, all.size() - 1), all.getLast());
+  }
+
+  /** As in a single table, postal codes and limits such as {@code <50} are words. */
+  private static boolean areNumbers(Distribution.Numbers numbers, Distribution.Words words) {
+    long limits =
+        words.counts().keySet().stream()
+            .filter(Notation::isLimit)
+            .mapToLong(words.counts()::get)
+            .sum();
+    return numbers.counts().size() > 1
+        && numbers.filled() >= 0.9 * words.filled()
+        && numbers.filled() > limits
+        && words.counts().keySet().stream().noneMatch(word -> word.matches("0\\d+"));
+  }
+
+  /**
+   * The result that a run of these agents has, computed in this process.
+   *
+   * @throws DataFormatException as {@link ValueGroup#of} and {@link #read}
+   */
+  public TableStatistics ask(List<Dataset> agents, boolean isPrivate) {
+    var groups = agents.stream().map(data -> ValueGroup.of(data, spec, isPrivate)).toList();
+    List<long[]> totals = new ArrayList<>();
+    for (int round = 0; round < ROUNDS; round++) {
+      long[] total = new long[length(round)];
+      for (List<List<ValueGroup>> own : groups) {
+        long[] answer = answer(own, totals);
+        Arrays.setAll(total, i -> total[i] + answer[i]);
+      }
+      totals.add(total);
+    }
+    return read(totals);
+  }
+}

@@ -1,0 +1,137 @@
+package io.coppice.learning.statistics;
+
+import io.coppice.learning.data.Anonymity;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.Ramps;
+import io.coppice.learning.data.Target;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * The tables of all agents, column by column.
+ *
+ * @param asked as in {@link StatisticsQuery}
+ */
+public record TableStatistics(DataSpec asked, List<Distribution> columns, Distribution label) {
+
+  /** Each agent rounds its own to a multiple of five. */
+  public long rows() {
+    return label.rows();
+  }
+
+  /** The label, and then the other columns. */
+  public List<Distribution> all() {
+    return Stream.concat(Stream.of(label), columns.stream()).toList();
+  }
+
+  /**
+   * Columns, words, knots and class shares for training. Partners repeat this to check a
+   * definition.
+   *
+   * @throws DataFormatException if no column is left, or the number to predict never differs
+   */
+  public Proposal proposal() {
+    Notes notes = new Notes();
+    List<Distribution> useful = columns.stream().filter(column -> fault(column).isEmpty()).toList();
+    List<String> ignored = new ArrayList<>(asked.ignored());
+    List<String> reasons = new ArrayList<>();
+    List<String> others = new ArrayList<>();
+    for (Distribution column : columns) {
+      if (fault(column).isPresent()) {
+        ignored.add(column.name());
+        reasons.add(column.name() + " (" + fault(column).get() + ")");
+      } else if (column instanceof Distribution.Words words && words.other() > 0) {
+        others.add("%s (%,d rows)".formatted(words.name(), words.other()));
+      }
+    }
+    if (useful.isEmpty() || (label instanceof Distribution.Numbers && fault(label).isPresent())) {
+      throw new DataFormatException("In groups of five people, too few values differ.");
+    }
+    notes.addIf(!reasons.isEmpty(), "Left out after the statistics: %s.", DataSpec.listed(reasons));
+    notes.addIf(
+        !others.isEmpty(),
+        "The statistics count rare words as 'other': %s.",
+        DataSpec.listed(others));
+    List<Feature> features = useful.stream().map(column -> feature(column, useful.size())).toList();
+    DataSpec spec =
+        new DataSpec(asked.label(), null, null, features, ignored, null, null, null, null, null);
+    DataSpec labelled =
+        switch (label) {
+          case Distribution.Numbers numbers ->
+              spec.predicting(
+                  new Target(numbers.moments().mean(), numbers.moments().deviation(), ""));
+          case Distribution.Words words -> withClasses(spec, words, notes);
+        };
+    return new Proposal(labelled, notes.list());
+  }
+
+  /** Why nothing can be learnt from a column. */
+  private static Optional<String> fault(Distribution column) {
+    if (column.filled() == 0) {
+      return Optional.of("no agent has five people with a value");
+    }
+    if (column instanceof Distribution.Words words && 2 * words.other() > words.filled()) {
+      return Optional.of("its words are too rare or too many");
+    }
+    boolean isConstant =
+        switch (column) {
+          case Distribution.Numbers numbers -> numbers.counts().size() == 1;
+          case Distribution.Words words -> words.counts().containsValue(words.rows());
+        };
+    return isConstant ? Optional.of("no agent has five people who differ") : Optional.empty();
+  }
+
+  private static Feature feature(Distribution column, int columns) {
+    return switch (column) {
+      case Distribution.Words words ->
+          new Feature.Category(
+              words.name(),
+              words.counts().keySet().stream().sorted(Labels.BY_NUMBER_OR_NAME).toList());
+      case Distribution.Numbers numbers ->
+          new Feature.Number(
+                  numbers.name(),
+                  numbers.moments().mean(),
+                  numbers.moments().deviation(),
+                  OptionalDouble.empty())
+              .with(
+                  Ramps.of(
+                      numbers.counts().keySet().stream().mapToDouble(value -> value).toArray(),
+                      numbers.counts().values().stream().mapToLong(count -> count).toArray(),
+                      numbers.missing(),
+                      columns));
+    };
+  }
+
+  /** The classes of the first table stay, because the model is tested on it. */
+  private DataSpec withClasses(DataSpec spec, Distribution.Words found, Notes notes) {
+    Map<String, Long> counts = new TreeMap<>(Labels.BY_NUMBER_OR_NAME);
+    counts.putAll(found.counts());
+    List<String> rare = asked.classes().stream().filter(name -> !counts.containsKey(name)).toList();
+    long each = Math.max(Anonymity.LEAST_PEOPLE, found.other() / Math.max(1, rare.size()));
+    rare.forEach(name -> counts.put(name, each));
+    notes.addIf(
+        !rare.isEmpty(),
+        "The statistics do not show class %s: too rare at each agent. It counts as %,d rows.",
+        DataSpec.listed(rare),
+        each);
+    notes.addIf(
+        rare.isEmpty() && found.other() > 0,
+        "%,d rows have a class that is rare at their agent. The shares leave them out.",
+        found.other());
+    double all = counts.values().stream().mapToDouble(count -> count).sum();
+    return spec.with(
+        List.copyOf(counts.keySet()),
+        counts.values().stream().map(count -> Moments.rounded(count / all, 3)).toList());
+  }
+}
