@@ -2,6 +2,7 @@ package io.coppice.agent;
 
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.Log;
 import io.coppice.service.Health;
 import io.coppice.service.RunService;
@@ -72,7 +73,9 @@ public final class AgentService extends RunService {
   @Override
   protected List<Supervised<?>> workers(RunDefinition run) {
     if (!wanted.isEmpty()) {
-      return wanted.contains(run.id()) ? List.of(runner(run)) : List.of();
+      boolean isPart =
+          wanted.stream().anyMatch(id -> Statistics.precedes(run, id)) && !wasFinished(run);
+      return wanted.contains(run.id()) || isPart ? List.of(runner(run)) : List.of();
     }
     if (run.definition().getTrustedKeys() != null && run.trustedKey(identity.agentId()).isEmpty()) {
       LOG.info("run {} does not name agent {}", run.id(), identity.agentId());
@@ -132,9 +135,13 @@ public final class AgentService extends RunService {
         work(runner.run().id(), List.of(runner(runner.run())));
       }
     }
-    if (wanted.isEmpty() && checked.plus(REFUSALS_CHECKED).isBefore(Instant.now())) {
+    if (checked.plus(REFUSALS_CHECKED).isBefore(Instant.now())) {
       checked = Instant.now();
-      runners(runner -> runner.isRefused() && log.state(runner.run()).isOver())
+      runners(
+              runner ->
+                  runner.isRefused()
+                      && !wanted.contains(runner.run().id())
+                      && log.state(runner.run()).isOver())
           .forEach(this::forget);
     }
   }

@@ -4,6 +4,7 @@ import io.coppice.audit.Owner;
 import io.coppice.learning.data.table.Outline;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Privacy;
@@ -25,7 +26,10 @@ public record PrivacyDemand(Owner owner, List<String> keepers) {
    * @throws RefusedException if the run does not read the data in the usual way
    */
   static void checkReading(RunDefinition run, Outline usual) {
-    List<String> differences = usual.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
+    List<String> differences =
+        Statistics.isOf(run)
+            ? usual.differencesOfStatistics(run.dataSpec())
+            : usual.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
     if (!differences.isEmpty()) {
       throw new RefusedException(
           AbsenceReason.CONSENT,

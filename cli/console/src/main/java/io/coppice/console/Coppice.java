@@ -12,6 +12,7 @@ import io.coppice.console.model.ModelCommand;
 import io.coppice.console.model.PredictCommand;
 import io.coppice.console.model.ResultCommand;
 import io.coppice.console.run.RunCommand;
+import io.coppice.console.run.StatisticsCommand;
 import io.coppice.console.serve.BrokerCommand;
 import io.coppice.console.serve.PageCommand;
 import io.coppice.console.serve.RegistryCommand;
@@ -144,6 +145,7 @@ public final class Coppice implements Callable<Integer> {
         CompareCommand.class,
         DataCommand.class,
         PoliciesCommand.class,
+        StatisticsCommand.class,
         ResultCommand.class,
         PredictCommand.class,
         ModelCommand.class,

@@ -34,6 +34,12 @@ public final class LogData {
         : spec;
   }
 
+  /** Only the group data, while the network is not defined yet. Null has no columns. */
+  public static DataSpec read(DataDefinition data) {
+    DataSpec none = DataSpec.numbered(0);
+    return data == null ? none : read(data, none);
+  }
+
   private static DataSpec read(DataDefinition data, DataSpec numbered) {
     boolean isNumbered = data.getClasses().isEmpty() && data.getTargetMean() == null;
     ImageFormat images =

@@ -25,7 +25,7 @@ public interface RunDisplay extends AutoCloseable {
    */
   static void watch(RunView view, BooleanSupplier isEnough, PrintWriter out) {
     Duration interval = Duration.ofMillis(250);
-    try (RunDisplay display = open(out)) {
+    try (RunDisplay display = open(view, out)) {
       long shown = System.nanoTime() - interval.toNanos();
       while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view)) {
         view.poll(interval);
@@ -54,8 +54,10 @@ public interface RunDisplay extends AutoCloseable {
             .isPresent();
   }
 
-  private static RunDisplay open(PrintWriter out) {
-    if (System.console() == null || !System.console().isTerminal()) {
+  private static RunDisplay open(RunView view, PrintWriter out) {
+    if (!view.run().algorithm().trainsNetwork()
+        || System.console() == null
+        || !System.console().isTerminal()) {
       return new PlainDisplay(out, Duration.ofSeconds(3));
     }
     try {

@@ -150,6 +150,7 @@ class AlgorithmContractTest {
   @Test
   void epsilonNeedsALimitedSensitivity() {
     assertThat(kinds("fedavg")).containsExactly(Kind.OPEN, Kind.PRIVATE);
+    assertThat(kinds("statistics")).containsExactly(Kind.OPEN, Kind.PRIVATE);
     assertThat(kinds("dpsgd")).containsExactly(Kind.NOISY);
     assertThat(kinds("column-means")).containsExactly(Kind.values());
   }

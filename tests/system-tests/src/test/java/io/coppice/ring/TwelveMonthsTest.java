@@ -119,20 +119,27 @@ class TwelveMonthsTest extends CoalitionStory {
     joins.get(north).await("Still missing: west.");
     join(west);
     joins.values().forEach(join -> join.await("Ready."));
-    operator.run(
-        "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --density 0.3 --set pruning.max-decrease=0.6 --set pruning.reconfigure-every=2 --set evaluation.every=2"
-            .split(" "));
-    awaitStatus("tumours-1", "east-agent does not take part: its data do not fit the run");
+    Command starting =
+        operator.start(
+            "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --density 0.3 --set pruning.max-decrease=0.6 --set pruning.reconfigure-every=2 --set evaluation.every=2"
+                .split(" "));
+    starting.await("east-agent does not take part: its data do not fit the run");
     joins.get(east).await("mean texture");
+    starting.signal("STOP");
+    write(east.file("patients.csv"), head, rows.subList(200, 320));
+    awaitEnd("tumours-1-statistics");
+    joins.get(east).signal("STOP");
+    starting.signal("CONT");
+    starting.await("Run tumours-1 is defined");
     awaitStatus("tumours-1", "2 of 3 have joined");
     Await.until(
-        "all keepers have joined",
-        () -> !command("run status").contains("as a keeper"),
+        "the keeper of north has joined",
+        () -> !command("run status").contains("north has not joined"),
         () -> command("run status"));
 
     // Without north, the open round cannot close. So the relay is killed in the middle of it.
     joins.get(north).signal("STOP");
-    write(east.file("patients.csv"), head, rows.subList(200, 320));
+    joins.get(east).signal("CONT");
     awaitStatus("tumours-1", "waits for   1: north");
     host.kill();
     operator.start("host", address).await("Ctrl-C ends it");
@@ -165,12 +172,15 @@ class TwelveMonthsTest extends CoalitionStory {
   private void twoModelsAndARestart() throws IOException {
     joins.get(north).kill();
     start("--from last");
-    start(
-        "--run dense-1 --model logistic --pruning none --rounds 1 --data "
-            + operator.file("test.csv"));
+    Command starting =
+        operator.start(
+            "run start --run dense-1 --model logistic --pruning none --rounds 1 --data test.csv"
+                .split(" "));
+    starting.await("asks all agents for statistics");
     command("run stop tumours-5");
     operator.run("invite", "south"); // an open invitation must not halt a restart
     reboot(north);
+    starting.await("Run dense-1 is defined");
     awaitEnd("dense-1");
     command("run resume tumours-5");
     awaitEnd("tumours-5");

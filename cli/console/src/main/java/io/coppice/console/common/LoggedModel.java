@@ -29,7 +29,10 @@ public final class LoggedModel {
   public static TrainedModel find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
     String name = runId.map(id -> " " + id).orElse("");
     RunDefinition run =
-        open.log().find(runId).orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
+        open.log().runs().reversed().stream()
+            .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
+            .findFirst()
+            .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
     return find(open, run, round);
   }
 

@@ -182,6 +182,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     DataDefaults.checkCanPublish(path.toString(), data);
     data.notes().forEach(err::println);
     proposal.notes().forEach(err::println);
+    if (!spec.columns().isEmpty()) {
+      err.println(
+          "These columns follow from this table alone; 'coppice run start --data' takes them from all partners.");
+    }
     err.flush();
     Map<String, Object> definition = new LinkedHashMap<>();
     if (data.areResizable()) {

@@ -70,11 +70,11 @@ final class Lots {
    * A second history for what runs make of the data: they may leave out classes, or use other
    * columns.
    */
-  Lots(PartnerHome home, Dataset data, DataSpec run) {
+  Lots(PartnerHome home, Dataset data, DataSpec run, String prefix) {
     this(
         home,
         data,
-        "samples-" + hash(columns(run)) + ".txt",
+        prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
                     run.columns().stream().map(Feature::name),

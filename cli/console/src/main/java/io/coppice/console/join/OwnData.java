@@ -10,6 +10,7 @@ import io.coppice.learning.data.table.RunDoubts;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Figures;
 import java.io.File;
@@ -203,6 +204,10 @@ public final class OwnData {
 
   private static Optional<String> fault(RunDefinition run, Dataset data) {
     try {
+      if (Statistics.isOf(run)) {
+        new Outline(data).checkTitles(run.dataSpec());
+        return Optional.empty();
+      }
       return Consent.scalingFault(AgentData.of(data).fit(run).train(), run.definition());
     } catch (IllegalArgumentException e) {
       return Optional.of(e.getMessage());
@@ -214,18 +219,26 @@ public final class OwnData {
     // First without the run, or the operator could choose classes that make any change a lot.
     Lots all = new Lots(home, data);
     Dataset lot = all.choose(usable(data));
-    Lots ofRun = new Lots(home, data, run.dataSpec());
+    // Statistics also count the few people whom training leaves out, so they have their own
+    // history.
+    Lots ofRun =
+        new Lots(home, data, run.dataSpec(), Statistics.isOf(run) ? "counted-" : "samples-");
     Dataset chosen = ofRun.choose(all.within(fitted, lot));
-    tellWaiting("Run " + run.id(), chosen, fitted, say);
-    Dataset used = Anonymity.protect(chosen);
-    used.notes().stream()
-        .filter(note -> !data.notes().contains(note))
-        .forEach(note -> say.accept("Run " + run.id() + ": " + note));
-    if (Anonymity.people(chosen) >= LEAST
-        && Consent.scalingFault(used, run.definition()).isEmpty()) {
+    tellWaiting("Run " + run.id(), chosen, Statistics.isOf(run) ? usable(data) : fitted, say);
+    if (Statistics.isOf(run) ? chosen.people() >= LEAST : mayTrain(run, data, chosen, say)) {
       all.remember(lot); // otherwise the agent stays away
       ofRun.remember(chosen);
     }
     return chosen;
+  }
+
+  private static boolean mayTrain(
+      RunDefinition run, Dataset data, Dataset chosen, Consumer<String> say) {
+    Dataset used = Anonymity.protect(chosen);
+    used.notes().stream()
+        .filter(note -> !data.notes().contains(note))
+        .forEach(note -> say.accept("Run " + run.id() + ": " + note));
+    return Anonymity.people(chosen) >= LEAST
+        && Consent.scalingFault(used, run.definition()).isEmpty();
   }
 }

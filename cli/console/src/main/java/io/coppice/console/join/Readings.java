@@ -1,5 +1,7 @@
 package io.coppice.console.join;
 
+import io.coppice.audit.VerifiedStatistics;
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Ramps;
@@ -8,10 +10,12 @@ import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.LogData;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
+import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DataDefinition;
@@ -43,6 +47,7 @@ import java.util.stream.Stream;
 record Readings(PartnerHome home) {
 
   private static final String DIRECTORY = "readings";
+  private static final String OF_STATISTICS = "-statistics.txt";
   private static final int WIDTH = 100;
 
   enum Answer {
@@ -84,9 +89,16 @@ record Readings(PartnerHome home) {
     if (answer.allows(run)) {
       return;
     }
-    List<String> differences = outline.differences(run.dataSpec(), true);
+    boolean counts = Statistics.isOf(run);
+    List<String> differences =
+        counts
+            ? outline.differencesOfStatistics(run.dataSpec())
+            : outline.differences(run.dataSpec(), true);
     Stream<String> text = Stream.concat(description(run), differences.stream());
-    boolean isFirst = isFirstOpen() && outline.differences(run.dataSpec(), false).isEmpty();
+    boolean isFirst =
+        counts
+            ? agreed().isEmpty() && differences.isEmpty()
+            : isFirstOpen() && outline.differences(run.dataSpec(), false).isEmpty();
     if (isFirst) {
       // Before the classes. Otherwise a wrong title would let the operator try out classes for
       // ever.
@@ -96,9 +108,14 @@ record Readings(PartnerHome home) {
       write(file(run), differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE, text);
       differences.forEach(difference -> say.accept("Run " + run.id() + ": " + difference));
       say.accept(
-          "Run %s learns %s, and sets all words and scaling (%s). Other readings need your yes."
-              .formatted(
-                  run.id(), run.dataSpec().label().orElse("your labels"), home.file(file(run))));
+          counts
+              ? "Run %s counts your rows for statistics, in groups of at least five people (%s)."
+                  .formatted(run.id(), home.file(file(run)))
+              : "Run %s learns %s, and sets all words and scaling (%s). Other readings need your yes."
+                  .formatted(
+                      run.id(),
+                      run.dataSpec().label().orElse("your labels"),
+                      home.file(file(run))));
       return;
     }
     if (answer(file(run)).isEmpty()) {
@@ -108,6 +125,43 @@ record Readings(PartnerHome home) {
         AbsenceReason.UNANSWERED,
         "Run %s waits: you have not agreed to how it reads your data.",
         run.id());
+  }
+
+  /**
+   * Agrees to a reading that follows from statistics that the owner has agreed to. The operator has
+   * chosen nothing in it, so there is nothing to ask.
+   */
+  void recompute(RunDefinition run, Log log, Consumer<String> say) throws InterruptedException {
+    if (Statistics.isOf(run)
+        || run.definition().getModel() != null
+        || answer(file(run)).orElse(Answer.OPEN) != Answer.OPEN) {
+      return;
+    }
+    for (RunDefinition earlier : log.runs().reversed()) {
+      // With other partners, the operator could have invented all sums.
+      if (Statistics.precedes(earlier, run.id())
+          && earlier.partners().equals(run.partners())
+          && earlier.keepers().contains(home.partner())
+          && agreed().contains(file(earlier))
+          && follows(run, earlier, log)) {
+        write(file(run), Answer.FIRST, description(run));
+        say.accept(
+            "Run %s takes its words and knots from %s; recomputed here, they are the same."
+                .formatted(run.id(), earlier.id()));
+        return;
+      }
+    }
+  }
+
+  private static boolean follows(RunDefinition run, RunDefinition statistics, Log log)
+      throws InterruptedException {
+    try {
+      DataSpec derived = VerifiedStatistics.of(log, statistics).proposal().spec();
+      return List.of(reading(derived), reading(derived.withoutRamps()))
+          .contains(reading(run.dataSpec()));
+    } catch (UserError | DataFormatException e) {
+      return false; // so the owner decides
+    }
   }
 
   /** Whether the agent stays away from a run until its owner says yes. */
@@ -123,6 +177,7 @@ record Readings(PartnerHome home) {
     List<String> own = text(file(run));
     return agreed().stream()
         .filter(file -> !file.equals(file(run)))
+        .filter(file -> file.endsWith(OF_STATISTICS) == Statistics.isOf(run))
         .map(file -> text(file))
         .map(known -> changes(known, own))
         .min(Comparator.comparing(List::size))
@@ -189,19 +244,26 @@ record Readings(PartnerHome home) {
         .anyMatch(update -> Signatures.isSignedBy(update, key));
   }
 
-  /** Runs with the same reading have the same file. */
-  static String file(RunDefinition run) {
-    DataDefinition data = LogData.write(run.dataSpec());
+  private static DataDefinition reading(DataSpec spec) {
+    DataDefinition data = LogData.write(spec);
     data.setShares(List.of());
     data.setIgnored(List.of());
     data.setTargetUnit("");
+    return data;
+  }
+
+  /** Runs with the same reading have the same file. */
+  static String file(RunDefinition run) {
     ByteBuffer digest =
         ContentDigest.ofValues(
             "Reading",
-            ContentDigest.of(data),
+            ContentDigest.of(reading(run.dataSpec())),
             run.definition().getArchitecture().getInputShape(),
             networkScaling(run));
-    return DIRECTORY + "/" + Digests.hex(digest).substring(0, 40) + ".txt";
+    return DIRECTORY
+        + "/"
+        + Digests.hex(digest).substring(0, 40)
+        + (Statistics.isOf(run) ? OF_STATISTICS : ".txt");
   }
 
   /** A network from a file may scale its input itself. */
@@ -219,6 +281,9 @@ record Readings(PartnerHome home) {
 
   private static Stream<String> description(RunDefinition run) {
     DataSpec spec = run.dataSpec();
+    if (Statistics.isOf(run)) {
+      return description(spec);
+    }
     List<String> lines = new ArrayList<>();
     lines.add(
         "label"
@@ -268,6 +333,25 @@ record Readings(PartnerHome home) {
             List.of(ramps.knots(), ramps.means(), ramps.deviation()).hashCode());
   }
 
+  private static Stream<String> description(DataSpec counted) {
+    return Stream.concat(
+        Stream.of(
+            "statistics: how often values occur at all partners together, in groups of five people",
+            "training: may use the words and knots that follow, without another question",
+            "label "
+                + counted.label().orElse("")
+                + ": "
+                + (counted.target().isPresent() ? "numbers" : words("classes", counted.classes()))),
+        counted.columns().stream()
+            .map(
+                column ->
+                    "column "
+                        + column.name()
+                        + (column instanceof Feature.Number
+                            ? ": numbers"
+                            : ": words and numbers")));
+  }
+
   private static String word(Enum<?> value) {
     return value.name().toLowerCase(Locale.ROOT);
   }
@@ -305,7 +389,7 @@ record Readings(PartnerHome home) {
 
   /** Whether the next reading that matches the outline needs no question. */
   boolean isFirstOpen() {
-    return agreed().isEmpty();
+    return agreed().stream().allMatch(file -> file.endsWith(OF_STATISTICS));
   }
 
   private List<String> agreed() {
@@ -319,7 +403,7 @@ record Readings(PartnerHome home) {
     Map<String, Answer> all = new TreeMap<>();
     Stream.ofNullable(home.file(DIRECTORY).toFile().list())
         .flatMap(Stream::of)
-        .filter(name -> name.matches("[0-9a-f]+\\.txt"))
+        .filter(name -> name.matches("[0-9a-f]+(-statistics)?\\.txt"))
         .map(name -> DIRECTORY + "/" + name)
         .forEach(file -> answer(file).ifPresent(answer -> all.put(file, answer)));
     return all;

@@ -31,6 +31,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -101,6 +102,12 @@ public final class TakingPart implements AutoCloseable {
   }
 
   private AgentData dataFor(RunDefinition run) {
+    try {
+      new Readings(home).recompute(run, log, this::say);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new CancellationException("The agent is stopping.");
+    }
     data.checkReading(run, this::say);
     return run.hasDifferentialPrivacy()
         ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)
@@ -226,7 +233,7 @@ public final class TakingPart implements AutoCloseable {
   private static Optional<String> text(EdgeAgent.Phase phase) {
     return switch (phase) {
       case MEASURING, CATCHING_UP -> Optional.of("is joined");
-      case WAITING_FOR_ROUND, TRAINING -> Optional.of("is trained on your data");
+      case WAITING_FOR_ROUND, TRAINING -> Optional.of("uses your data");
       case FINISHED -> Optional.of("is finished");
       case WAITING_FOR_RUN, STOPPED, REFUSED -> Optional.empty();
     };

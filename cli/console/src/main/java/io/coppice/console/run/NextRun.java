@@ -56,6 +56,9 @@ final class NextRun {
         id.flatMap(_ -> log.find(id)).flatMap(RunDefinition::continuesFrom);
     RunView view = Continuation.find(from, all, taken.map(EarlierRound::getRun));
     earlier = view.run();
+    if (!earlier.algorithm().trainsNetwork()) {
+      throw UserError.failed("Run %s has no model: try --from last.", earlier.id());
+    }
     if (view.isArchived() && taken.isEmpty()) {
       throw UserError.failed("Run %s is archived: continue from another one.", earlier.id());
     }

@@ -8,6 +8,7 @@ import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
@@ -80,11 +81,14 @@ final class RunArchiveCommand extends Subcommand {
       throw UserError.failed(
           "Run %s is the last of its series; add --end-series if nobody will continue it.", runId);
     }
-    if (!Files.exists(receipt(view))) {
-      export(log, view);
-      out.printf(
-          "%s: the evidence of run %s, verified. Keep it on another disk.%n",
-          archive.resolve(runId), run.id());
+    for (RunView one : all) {
+      boolean isPart = Statistics.precedes(one.run(), runId) && one.finished().isPresent();
+      if ((isPart || one.run().equals(run)) && !Files.exists(receipt(one))) {
+        export(log, one);
+        out.printf(
+            "%s: the evidence of run %s, verified. Keep it on another disk.%n",
+            archive.resolve(one.run().id()), one.run().id());
+      }
     }
     Set<String> inUse = inUse(RunView.of(log, log.runs())); // a run may have started meanwhile
     Set<String> archived =
@@ -124,7 +128,8 @@ final class RunArchiveCommand extends Subcommand {
 
   /** Verifies the copy, not the log: soon it is the only evidence. */
   private void export(Log log, RunView view) throws IOException, InterruptedException {
-    Path bundle = archive.resolve(runId);
+    String id = view.run().id();
+    Path bundle = archive.resolve(id);
     try (KafkaEvidence evidence = new KafkaEvidence(log);
         ProgressLine line = new ProgressLine(err, "export")) {
       if (!Files.exists(bundle.resolve(BundleManifest.FILE))) {
@@ -136,7 +141,7 @@ final class RunArchiveCommand extends Subcommand {
       if (copy.manifest().ledger().filter(head -> !head.digest().equals(view.seal())).isPresent()) {
         throw UserError.failed(
             "%s has another seal than run %s, as after a restore: rename it, and try again.",
-            bundle, runId);
+            bundle, id);
       }
       Verification result =
           new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
@@ -146,7 +151,7 @@ final class RunArchiveCommand extends Subcommand {
         throw UserError.failed(
             "%s does not prove run %s, so nothing is deleted; 'coppice audit verify"
                 + " --bundle %1$s' says why.",
-            bundle, runId);
+            bundle, id);
       }
     }
     try (DirectoryStream<Path> files = Files.newDirectoryStream(bundle)) {
@@ -156,7 +161,7 @@ final class RunArchiveCommand extends Subcommand {
         }
       }
     }
-    log.tell(runId, new RunArchived(view.seal()));
+    log.tell(id, new RunArchived(view.seal()));
     Files.createDirectories(receipt(view).getParent());
     Files.createFile(receipt(view));
   }

@@ -3,10 +3,14 @@ package io.coppice.console.run;
 import io.coppice.console.common.CoalitionDefaults;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.relay.Coalition;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
@@ -107,30 +111,25 @@ final class RunStartCommand extends Subcommand {
     if (coalition.isPresent()) {
       draft = CoalitionDefaults.of(draft, coalition.get(), notes::add);
     }
-    if (next == null) {
-      draft = data == null ? DataDefaults.ofModel(draft) : suit(draft);
-    }
+
     Set<String> lost = new HashSet<>();
     if (coalition.isPresent()) {
       coalition.get().partners().lost().values().forEach(lost::addAll);
     }
-    TrainingRun run =
-        draft
-            .complete()
-            .setRunId(
-                draft
-                    .runId()
-                    .orElseGet(
-                        () ->
-                            next == null
-                                ? LocalDateTime.now().format(NEW_ID)
-                                : next.id(lost, notes::add)))
-            .setCreatedAt(Instant.now())
-            .build();
     if (ifAbsent && draft.runId().isEmpty()) {
       throw UserError.badInput(
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
     }
+    String id =
+        draft
+            .runId()
+            .orElseGet(
+                () ->
+                    next == null ? LocalDateTime.now().format(NEW_ID) : next.id(lost, notes::add));
+    if (next == null) {
+      draft = data == null ? DataDefaults.ofModel(draft) : suit(draft, id, lost);
+    }
+    TrainingRun run = draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
     var weights = next == null ? draft.weights(run) : next.addWeights(run);
     if (coalition.isPresent()) {
       CoalitionDefaults.fitDeadline(draft, run);
@@ -177,20 +176,58 @@ final class RunStartCommand extends Subcommand {
     }
   }
 
-  /** Adds settings that follow from the operator's own data, which may be that of one partner. */
-  private RunDraft suit(RunDraft draft) {
+  /** Adds settings that follow from the operator's own data, and from statistics of all agents. */
+  private RunDraft suit(RunDraft draft, String id, Set<String> lost) throws InterruptedException {
     Dataset found =
         UserError.reading(
             "--data", () -> Datasets.open(data, Split.TRAIN, DataDefaults.label(draft)).labelled());
     Dataset own = DataDefaults.shaped(found, draft);
     Proposal proposal = UserError.reading("--data", own::proposal);
-    RunDraft suited = DataDefaults.of(draft, own, proposal.spec());
+    RunDraft alone = suit(draft, own, proposal.spec(), own.size(), own.size());
     DataDefaults.checkCanPublish("--data", own);
     notes.addAll(own.notes());
     notes.addAll(proposal.notes());
-    if (DataDefaults.exist(own, own.size())) {
+    Optional<StatisticsQuery> query =
+        DataDefaults.statistics(draft, own, proposal.spec(), notes::add);
+    if (query.isEmpty() || dryRun) {
+      query.ifPresent(
+          _ -> notes.add("A real start takes columns, words and knots from all agents."));
+      return alone;
+    }
+    // This also finds mistakes before anybody is asked.
+    int agents = alone.complete().getParticipation().getExpectedAgents();
+    TrainingRun.Builder wanted = draft.statistics(query.get()).complete();
+    cluster.createTopics(topics.sizing());
+    notes.forEach(out::println);
+    notes.clear();
+    try {
+      TableStatistics all =
+          new StatisticsRun(Log.of(cluster.config()), out).before(id, wanted, lost);
+      Proposal common = all.proposal();
+      notes.addAll(common.notes());
+      List<String> added = new ArrayList<>(proposal.spec().ignored());
+      added.removeAll(common.spec().ignored());
+      if (!added.isEmpty()) {
+        notes.add(
+            "Used after all, because other agents have values: " + Figures.list(added, 10) + ".");
+      }
+      notes.add(
+          "To see the statistics: %s statistics %s%s"
+              .formatted(Shell.coppice(), id, cluster.given()));
+      // The statistics count rows, and a window has several.
+      int samples = Math.clamp(all.label().filled() / own.width(), agents, Integer.MAX_VALUE);
+      return suit(draft, own, common.spec(), samples, samples / agents);
+    } catch (UserError | DataFormatException e) {
+      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      return alone;
+    }
+  }
+
+  private RunDraft suit(RunDraft draft, Dataset own, DataSpec proposed, int samples, int ofAgent) {
+    RunDraft suited = DataDefaults.of(draft, own, proposed);
+    if (DataDefaults.exist(own, samples)) {
       choices =
-          DataDefaults.training(own, own.size(), own.size()).stream()
+          DataDefaults.training(own, samples, ofAgent).stream()
               .filter(choice -> DataDefaults.isOpen(choice, draft))
               .toList();
       for (Choice choice : choices) {

@@ -9,6 +9,7 @@ import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.KafkaEvidence;
@@ -23,6 +24,7 @@ import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
 import java.io.PrintWriter;
+import java.io.Writer;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
@@ -105,12 +107,17 @@ public record Demo(
       TrainingRun.Builder run, LocalData data, List<AgentData> shares, Federation federation)
       throws InterruptedException {
     Log log = federation.log();
-    Optional<RunDefinition> existing = log.find(Optional.empty());
+    Optional<RunDefinition> existing =
+        log.find(Optional.empty()).filter(found -> !Statistics.isOf(found));
     String id =
         existing
             .map(RunDefinition::id)
             .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
+    Optional<RunDraft> statistics = data.statistics(data.suit(given));
+    if (existing.isEmpty() && statistics.isPresent()) {
+      count(statistics.get(), id, data, shares, federation);
+    }
     RunDefinition defined =
         federation.define(given, run.setRunId(id), directory + " holds", "--dir");
     say(
@@ -155,7 +162,29 @@ public record Demo(
         json.set("sites", sites.json());
       }
       report.ifPresent(file -> ReportFile.write(file, json));
-      printCommands(defined);
+      printCommands(defined, statistics.isPresent());
+    }
+  }
+
+  /**
+   * Runs the statistics as a coalition does, so that the log proves the columns of the training.
+   */
+  private void count(
+      RunDraft draft,
+      String training,
+      LocalData data,
+      List<AgentData> shares,
+      Federation federation)
+      throws InterruptedException {
+    Log log = federation.log();
+    String id =
+        log.find(Optional.empty()).map(RunDefinition::id).orElse(Statistics.idBefore(training));
+    TrainingRun.Builder wanted = Federation.withPartners(draft, Optional.of(directory)).complete();
+    RunDefinition run =
+        federation.define(draft, wanted.setRunId(id), directory + " holds", "--dir");
+    say("Asking the agents for statistics: %s/#/run/%s", federation.page(), id);
+    try (RunView view = new RunView(log, run)) {
+      federation.train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
     }
   }
 
@@ -177,7 +206,7 @@ public record Demo(
     out.flush();
   }
 
-  private void printCommands(RunDefinition run) {
+  private void printCommands(RunDefinition run, boolean hasStatistics) {
     say(
         "%nThe log is in %s (%s). To read it:",
         directory, Figures.bytes(DiskSpace.used(directory)));
@@ -187,6 +216,9 @@ public record Demo(
     say("  %s tail rounds --dir %s", coppice, dir);
     say("  %s audit verify %s --dir %s", coppice, run.id(), dir);
     say("  %s serve --dir %s     (a broker for your own tools)", coppice, dir);
+    if (hasStatistics) {
+      say("  %s statistics --dir %s     (quartiles and shares)", coppice, dir);
+    }
     say("%nTo use the model:");
     say("  %s predict --dir %s --data NEW-DATA --predictions answers.csv", coppice, dir);
     say("  %s model export --dir %s --out model.onnx", coppice, dir);

@@ -9,6 +9,7 @@ import io.coppice.learning.data.partition.PartitionFile;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
@@ -30,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -61,7 +63,11 @@ public final class LocalData {
   private final Dataset test;
   private final boolean isHeldOut;
   private final DeviceLink link;
-  private final Proposal proposal;
+  private Proposal proposal;
+
+  /** What the agents are asked before training; empty if the proposal is from all rows. */
+  private Optional<StatisticsQuery> query = Optional.empty();
+
   private final List<String> notes;
 
   /** Settings that follow from the data, unless somebody gives them. */
@@ -82,6 +88,35 @@ public final class LocalData {
                 options.path(),
                 DataDefaults.label(draft),
                 data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
+    DataDefaults.statistics(draft, train, proposal.spec(), notes::add)
+        .ifPresent(asked -> ask(asked, suit(draft)));
+  }
+
+  /** Computes the result of the statistics ahead, so that mistakes show before a broker starts. */
+  private void ask(StatisticsQuery asked, RunDraft draft) {
+    TrainingRun.Builder run = draft.statistics(asked).open().complete();
+    int agents = run.getParticipation().getExpectedAgents();
+    int[][] shares =
+        UserError.reading("--partition", () -> partitioner.split(train, agents, run.getSeed()));
+    try {
+      proposal =
+          asked.ask(Stream.of(shares).map(train::subset).toList(), draft.isPrivate()).proposal();
+      notes.addAll(proposal.notes());
+      query = Optional.of(asked);
+    } catch (DataFormatException e) {
+      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+    }
+  }
+
+  /** The run of statistics that gives the columns of a {@linkplain #suit suited} draft, if any. */
+  public Optional<RunDraft> statistics(RunDraft suited) {
+    return query
+        .map(suited::statistics)
+        .map(
+            draft ->
+                draft.set(
+                    "agents.quorum="
+                        + draft.open().complete().getParticipation().getExpectedAgents()));
   }
 
   /**
@@ -131,7 +166,9 @@ public final class LocalData {
             .filter(choice -> DataDefaults.isOpen(choice, draft))
             .toList();
     this.proposal = UserError.reading("--data", train::proposal);
-    this.notes = Stream.concat(parts.notes().stream(), proposal.notes().stream()).toList();
+    this.notes =
+        Stream.concat(parts.notes().stream(), proposal.notes().stream())
+            .collect(Collectors.toCollection(ArrayList::new));
   }
 
   private static int samples(Datasets.Parts parts) {

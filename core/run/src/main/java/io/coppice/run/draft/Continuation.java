@@ -75,6 +75,7 @@ public final class Continuation {
   /** The newest finished run that has a model. */
   public static Optional<RunView> newest(List<RunView> runs) {
     return runs.reversed().stream()
+        .filter(view -> view.run().algorithm().trainsNetwork())
         .filter(view -> view.finished().isPresent() && view.lastClosedRound() >= 0)
         .findFirst();
   }
@@ -104,7 +105,7 @@ public final class Continuation {
         .map(first -> series(first, among))
         .filter(series -> last.isEmpty() || series.contains(last.get()))
         .flatMap(List::stream)
-        .filter(view -> view.finished().isEmpty())
+        .filter(view -> view.finished().isEmpty() && view.run().algorithm().trainsNetwork())
         .findFirst()
         .ifPresent(
             open -> {

@@ -8,6 +8,8 @@ import io.coppice.learning.data.Notation;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
@@ -15,6 +17,7 @@ import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -30,6 +33,10 @@ public final class DataDefaults {
   private static final int LEAST_PUBLISHED = 20;
   private static final String DECAY = "training.weight-decay";
   private static final String FILE = "model.file";
+
+  /** What happens instead of federated statistics. */
+  public static final String WITHOUT_STATISTICS =
+      "Columns, words and knots come from --data alone.";
 
   private DataDefaults() {}
 
@@ -82,7 +89,48 @@ public final class DataDefaults {
       return spec;
     }
     List<String> classes = named.isEmpty() ? spec.classes() : named;
-    return spec.with(classes, data.shares(classes));
+    boolean areCounted = !spec.shares().isEmpty() && spec.classes().containsAll(classes);
+    return spec.with(
+        classes,
+        areCounted
+            ? classes.stream().map(name -> spec.shares().get(spec.classes().indexOf(name))).toList()
+            : data.shares(classes));
+  }
+
+  /**
+   * What to ask all agents before training. Nothing for images and arrays, or if the user gives the
+   * columns or a network for them.
+   *
+   * @param proposed what the data suggests
+   * @param notes is told if one table has to stand for all
+   */
+  public static Optional<StatisticsQuery> statistics(
+      RunDraft draft, Dataset data, DataSpec proposed, Consumer<String> notes) {
+    if (proposed.columns().isEmpty()
+        || draft.text(FILE).or(() -> draft.text("data.columns")).isPresent()
+        || draft
+            .text(Settings.ALGORITHM)
+            .flatMap(Algorithm::find)
+            .filter(one -> !one.trainsNetwork())
+            .isPresent()) {
+      return Optional.empty();
+    }
+    StatisticsQuery query =
+        StatisticsQuery.of(
+            data, draft.data("target").target().map(proposed::predicting).orElse(proposed));
+    if (draft.hasDifferentialPrivacy()) {
+      notes.accept(
+          "With privacy.epsilon, agents send no statistics. "
+              + WITHOUT_STATISTICS
+              + " They have no noise, so use public data there.");
+    } else if (query.spec().columns().size() > StatisticsQuery.MOST_COLUMNS) {
+      notes.accept(
+          "Statistics take at most %,d columns. %s"
+              .formatted(StatisticsQuery.MOST_COLUMNS, WITHOUT_STATISTICS));
+    } else {
+      return Optional.of(query);
+    }
+    return Optional.empty();
   }
 
   /** A copy of a draft with the columns and classes of the model that it continues, if any. */

@@ -5,10 +5,12 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
@@ -214,6 +216,19 @@ public final class RunDraft {
           }
         });
     return data;
+  }
+
+  /** A run of statistics with the same agents and partners. */
+  public RunDraft statistics(StatisticsQuery query) {
+    RunDraft draft = preparing(query.spec());
+    Stream.of(draft.given.keySet(), draft.defaults.keySet(), draft.inherited.keySet())
+        .forEach(
+            keys ->
+                keys.removeIf(
+                    key ->
+                        !key.matches(
+                            "agents\\.(?!participants).*|privacy(?!.range).*|seed|.*shard.*")));
+    return draft.set(Settings.ALGORITHM + "=" + Statistics.NAME);
   }
 
   /** A copy of an open run, without the settings of a private one. */

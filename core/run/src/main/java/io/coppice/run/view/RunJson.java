@@ -26,6 +26,7 @@ public final class RunJson {
             .put("closedRounds", run.lastClosedRound() + 1)
             .put("agents", run.agents().size())
             .put("expectedAgents", run.run().definition().getParticipation().getExpectedAgents())
+            .put("algorithm", run.run().algorithm().name())
             .put("policy", run.run().definition().getPruning().getPolicy())
             .put("network", run.run().definition().getArchitecture().getNetwork())
             .put("definedAt", Instant.ofEpochMilli(run.run().since()).toString());
@@ -37,7 +38,9 @@ public final class RunJson {
                 run.protection()
                     .promise()
                     .forEach(node.put("spent", spent).putArray("protection")::add));
-    run.mask().ifPresent(mask -> node.put("density", mask.density()));
+    run.mask()
+        .filter(_ -> run.run().algorithm().trainsNetwork())
+        .ifPresent(mask -> node.put("density", mask.density()));
     run.newestVerdict()
         .ifPresent(verdict -> verdict.writeTo(node.put("evaluatedRound", verdict.round())));
     return node;

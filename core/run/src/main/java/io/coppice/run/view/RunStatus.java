@@ -68,7 +68,11 @@ public record RunStatus(
       return "waits for its keepers to unblind round " + round;
     }
     return round >= 0
-        ? "trains round %d of %d".formatted(round, run.run().lastRound())
+        ? "%s round %d of %d"
+            .formatted(
+                run.run().algorithm().trainsNetwork() ? "trains" : "sums",
+                round,
+                run.run().lastRound())
         : "prunes its first model" + run.initialPruning().map(RunStatus::text).orElse("");
   }
 

@@ -350,7 +350,7 @@ public final class RunView implements AutoCloseable {
   /** Whether the last round is closed and evaluated, and its mask decided. */
   public boolean isComplete() {
     int last = lastRound();
-    if (finished == null || last < 0) {
+    if (finished == null || last < 0 || !run.algorithm().trainsNetwork()) {
       return finished != null;
     }
     return rounds.get(last).evaluated != null
@@ -399,7 +399,7 @@ public final class RunView implements AutoCloseable {
   }
 
   /** Agents that do not take part, and have not joined since they said so. */
-  List<AgentAbsent> absent() {
+  public List<AgentAbsent> absent() {
     return absent.values().stream()
         .filter(a -> a.at() > joinedAt.getOrDefault(a.statement().getAgentId(), Long.MIN_VALUE))
         .map(Absent::statement)

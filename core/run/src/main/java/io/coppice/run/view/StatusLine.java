@@ -38,7 +38,9 @@ public record StatusLine(String label, String text) {
       lines.add(new StatusLine("rejections", reasons));
     }
     run.spent().ifPresent(spent -> lines.add(new StatusLine("records", spent)));
-    run.mask().ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
+    run.mask()
+        .filter(_ -> run.run().algorithm().trainsNetwork())
+        .ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
     run.newestVerdict().ifPresent(verdict -> add(verdict, lines));
     run.newestClosedRound()
         .ifPresent(last -> lines.add(new StatusLine("a round", text(run, last))));

@@ -1,0 +1,137 @@
+package io.coppice.console.run;
+
+import io.coppice.audit.VerifiedStatistics;
+import io.coppice.console.common.CoalitionDefaults;
+import io.coppice.console.common.LogOption;
+import io.coppice.console.common.LogOption.OpenLog;
+import io.coppice.console.common.Subcommand;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.relay.Coalition;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.algorithm.statistics.StatisticsReport;
+import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.PlainText;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.TrainingRun;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code coppice statistics}. */
+@Command(name = "statistics", mixinStandardHelpOptions = true, sortOptions = false)
+public final class StatisticsCommand extends Subcommand {
+
+  private static final DateTimeFormatter NEW_ID =
+      DateTimeFormatter.ofPattern("'statistics-'yyyyMMdd-HHmmss");
+
+  @Parameters(arity = "0..1", paramLabel = "RUN")
+  private String runId;
+
+  @Option(names = "--data", paramLabel = "PATH")
+  private Path data;
+
+  @Option(names = "--label", paramLabel = "COLUMN")
+  private String label;
+
+  @Option(names = "--file", paramLabel = "FILE")
+  private Path file;
+
+  @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
+  private Path directory;
+
+  @Option(names = "--out", paramLabel = "FILE.csv")
+  private Path target;
+
+  @ArgGroup(exclusive = true)
+  private LogOption.Either log = new LogOption.Either();
+
+  @Override
+  protected void execute() throws Exception {
+    if (target != null) {
+      UserError.checkWritable("--out", target);
+    }
+    if (data == null && (label != null || file != null)) {
+      throw UserError.badInput("--label and --file are for new statistics: add --data.");
+    }
+    TrainingRun.Builder wanted = data == null ? null : definition();
+    try (OpenLog open = log.open()) {
+      if (wanted == null) {
+        RunDefinition run = earlier(open.log());
+        save(run.id(), VerifiedStatistics.of(open.log(), run));
+      } else {
+        save(wanted.getRunId(), new StatisticsRun(open.log(), out).start(wanted));
+      }
+    }
+  }
+
+  private TrainingRun.Builder definition() {
+    String id = runId == null ? LocalDateTime.now(ZoneId.systemDefault()).format(NEW_ID) : runId;
+    UserError.checkName("RUN", id);
+    RunDraft given =
+        (file == null ? new RunDraft() : new RunDraft().file(file)).orElse("privacy", "true");
+    Optional<String> chosen = Optional.ofNullable(label).or(() -> DataDefaults.label(given));
+    Dataset own =
+        UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());
+    if (own.features().isEmpty()) {
+      throw UserError.badInput("--data: %s is no table; statistics need named columns.", data);
+    }
+    StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
+    return Coalition.find(directory)
+        .map(coalition -> CoalitionDefaults.of(given, coalition, out::println))
+        .orElse(given)
+        .statistics(query)
+        .complete()
+        .setRunId(id);
+  }
+
+  private RunDefinition earlier(Log log) {
+    List<RunDefinition> meant =
+        log.runs().reversed().stream()
+            .filter(Statistics::isOf)
+            .filter(
+                run -> runId == null || run.id().equals(runId) || Statistics.precedes(run, runId))
+            .toList();
+    return log.states(meant).stream()
+        .filter(state -> state.lastClosedRound() == state.run().lastRound())
+        .map(RunState::run)
+        .findFirst()
+        .orElseThrow(
+            () ->
+                UserError.failed(
+                    "The log has no complete statistics%s; --data starts new ones.",
+                    runId == null ? "" : " of " + runId));
+  }
+
+  private void save(String id, TableStatistics found) {
+    StatisticsReport report = new StatisticsReport(found);
+    out.printf("%n%s%n", report.text());
+    if (!found.asked().ignored().isEmpty()) {
+      out.println(
+          PlainText.line("Not counted: " + Figures.list(found.asked().ignored(), 10) + "."));
+    }
+    // The operator chooses the id, so it must not name a partner's own table.
+    Path saved =
+        target != null
+            ? target
+            : Path.of(id + (id.contains(Statistics.NAME) ? "" : "-statistics") + ".csv");
+    UserError.writing("The table", saved, part -> Files.writeString(part, report.csv()));
+    out.printf("%s has this table of run %s.%n", saved, id);
+  }
+}

@@ -1,0 +1,126 @@
+package io.coppice.console.run;
+
+import io.coppice.audit.VerifiedStatistics;
+import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunStatus;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.AgentAbsent;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.TrainingRun;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Starts federated statistics, and waits for their result. */
+record StatisticsRun(Log log, PrintWriter out) {
+
+  /** Agents need a moment to join, which is no news. */
+  private static final Duration QUIET = Duration.ofSeconds(10);
+
+  /** A deadline may be much shorter than agents need to read their data. */
+  private static final Duration LEAST_PATIENCE = Duration.ofMinutes(1);
+
+  /**
+   * The statistics for a training run. A repeated command finds those that it has started.
+   *
+   * @param lost ids that partners refuse
+   * @throws UserError if there are none, and will be none
+   */
+  TableStatistics before(String training, TrainingRun.Builder wanted, Set<String> lost)
+      throws InterruptedException {
+    List<RunDefinition> all = log.runs();
+    Set<String> ids = all.stream().map(RunDefinition::id).collect(Collectors.toSet());
+    for (RunDefinition run : all.reversed()) {
+      if (Statistics.precedes(run, training)
+          && !lost.contains(run.id())
+          && wanted
+              .setRunId(run.id())
+              .setCreatedAt(run.definition().getCreatedAt())
+              .build()
+              .equals(run.definition())
+          && log.state(run).lastRound() == run.lastRound()) {
+        return await(run);
+      }
+    }
+    if (ids.contains(training)) {
+      throw UserError.failed("Run %s was defined without these statistics.", training);
+    }
+    String id = Statistics.idBefore(training);
+    for (int attempt = 2; ids.contains(id) || lost.contains(id); attempt++) {
+      id = Statistics.idBefore(training) + "-" + attempt;
+    }
+    return start(wanted.setRunId(id));
+  }
+
+  /**
+   * @throws UserError if an agent stays away; the run is then finished
+   */
+  TableStatistics start(TrainingRun.Builder wanted) throws InterruptedException {
+    TrainingRun run = wanted.setCreatedAt(Instant.now()).build();
+    if (log.find(Optional.of(run.getRunId())).isPresent()) {
+      throw UserError.badInput("Run %s already exists: choose another id.", run.getRunId());
+    }
+    return await(log.define(run));
+  }
+
+  private TableStatistics await(RunDefinition run) throws InterruptedException {
+    out.printf("Run %s asks all agents for statistics. This command waits for them.%n", run.id());
+    try (RunView view = new RunView(log, run)) {
+      awaitEnd(view.readHistory());
+      TableStatistics found = VerifiedStatistics.of(log, run);
+      out.printf(
+          "The statistics are verified: %s of %s.%n",
+          Figures.count(found.rows(), "row"),
+          view.round(0)
+              .map(round -> Figures.count(round.contributors(), "agent"))
+              .orElse("the agents"));
+      return found;
+    }
+  }
+
+  /** How long nothing may happen; empty while an owner thinks about a question. */
+  private static Optional<Duration> patience(RunView view) {
+    Duration usual =
+        LEAST_PATIENCE.plusMillis(view.run().definition().getParticipation().getDeadlineMillis());
+    List<AbsenceReason> reasons = view.absent().stream().map(AgentAbsent::getReason).toList();
+    if (view.standing() == RunView.Standing.RUNNING) {
+      usual = usual.multipliedBy(5); // large tables take minutes
+    } else if (!Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DATA).containsAll(reasons)) {
+      return Optional.of(QUIET);
+    }
+    // An owner may mend a file, but an old agent may never say anything.
+    return reasons.contains(AbsenceReason.UNANSWERED) ? Optional.empty() : Optional.of(usual);
+  }
+
+  private void awaitEnd(RunView view) throws InterruptedException {
+
+    String status = "";
+    String told = "";
+    Instant changed = Instant.now();
+    while (view.finished().isEmpty()) {
+      String now = RunStatus.of(view) + ".";
+      changed = now.equals(status) ? changed : Instant.now();
+      status = now;
+      Duration still = Duration.between(changed, Instant.now());
+      if (patience(view).filter(most -> still.compareTo(most) > 0).isPresent()) {
+        log.command(view.run().id(), RunAction.FINISH, "not all agents take part", "");
+        throw UserError.failed("There are no statistics. %s", status);
+      }
+      if (still.compareTo(QUIET) > 0 && !status.equals(told)) {
+        out.println(status);
+        told = status;
+      }
+      view.poll(RunOrder.POLL);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+package io.coppice.audit;
+
+import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.UnreadableLogException;
+import io.coppice.run.user.Digests;
+import io.coppice.run.user.UserError;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+
+/** Reads the result of federated statistics from the signed updates, not from a checkpoint. */
+public final class VerifiedStatistics {
+
+  /** It is written shortly after the ledger has ended. */
+  private static final Duration LAST_AGGREGATE = Duration.ofSeconds(20);
+
+  private static final Duration POLL = Duration.ofMillis(500);
+
+  private VerifiedStatistics() {}
+
+  /**
+   * @throws UserError if the run lacks a round, is archived, does not verify, or has no result
+   */
+  public static TableStatistics of(Log log, RunDefinition run) throws InterruptedException {
+    log.checkNotArchived(run);
+    try {
+      return Statistics.read(run, SumAlgorithm.totals(run, last(log, run)));
+    } catch (Violation | UnreadableLogException | RefusedException | IllegalArgumentException e) {
+      throw UserError.failed(
+          e,
+          "Run %s has no verified statistics: %s.",
+          run.id(),
+          e.getMessage().replaceFirst("\\.$", ""));
+    }
+  }
+
+  private static RunModel last(Log log, RunDefinition run) throws InterruptedException {
+    for (Instant end = Instant.now().plus(LAST_AGGREGATE); ; Thread.sleep(POLL)) {
+      try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
+        String seal = Digests.hex(Lineage.round(evidence, run, run.lastRound()).getDigest());
+        try (var pass = RunVerifier.withoutCheckpoints(evidence, run, Optional.of(seal), 1)) {
+          return pass.modelAfter(run.lastRound());
+        }
+      } catch (Pending missing) {
+        if (Instant.now().isAfter(end)) {
+          throw missing.otherwise();
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,106 @@
+package io.coppice.run.algorithm.statistics;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.table.Outline;
+import io.coppice.learning.data.table.ValueGroup;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.run.AgentData;
+import io.coppice.run.LogData;
+import io.coppice.run.Problems;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+
+/**
+ * Federated statistics of tables: rows, missing values, histograms and words. It has no
+ * sensitivity, because one person can change the groups of others. So it refuses {@code
+ * privacy.epsilon}.
+ */
+public final class Statistics extends SumAlgorithm {
+
+  public static final String NAME = "statistics";
+
+  /** Leaves room in an id for the suffix and a number. */
+  private static final int LONGEST_STEM = 48;
+
+  @Override
+  public String name() {
+    return NAME;
+  }
+
+  /** Whether a run has this algorithm. */
+  public static boolean isOf(RunDefinition run) {
+    return NAME.equals(run.definition().getAlgorithm());
+  }
+
+  /** The id of the statistics before a training run. Further attempts add a number. */
+  public static String idBefore(String training) {
+    return training.substring(0, Math.min(training.length(), LONGEST_STEM)) + "-" + NAME;
+  }
+
+  /** Whether a run has the statistics for the training run with an id. */
+  public static boolean precedes(RunDefinition run, String training) {
+    return isOf(run) && run.id().replaceFirst("-\\d+$", "").equals(idBefore(training));
+  }
+
+  @Override
+  public List<Integer> lengths(TrainingRun run) {
+    StatisticsQuery query = new StatisticsQuery(LogData.read(run.getData()));
+    return IntStream.range(0, StatisticsQuery.ROUNDS).mapToObj(query::length).toList();
+  }
+
+  @Override
+  public void check(RunDefinition run, Problems problems) {
+    super.check(run, problems);
+    int columns = run.dataSpec().columns().size();
+    problems.expect(
+        columns >= 1 && columns <= StatisticsQuery.MOST_COLUMNS,
+        "data.columns",
+        "Statistics need a table with 1 to %,d columns, not %,d.",
+        StatisticsQuery.MOST_COLUMNS,
+        columns);
+  }
+
+  /** The rows stay as they were read. Otherwise the run's classes could choose who is counted. */
+  @Override
+  public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+    new Outline(data.train()).checkTitles(run.dataSpec());
+    if (!run.isPrivate()) {
+      return AgentData.of(data.train());
+    }
+    Dataset chosen = data.privately().apply(data.train());
+    checkPeople.accept(chosen.people());
+    return AgentData.of(chosen);
+  }
+
+  @Override
+  public long[] sum(RunDefinition run, Dataset data, List<long[]> earlier) {
+    DataSpec spec = run.dataSpec();
+    return new StatisticsQuery(spec).answer(ValueGroup.of(data, spec, run.isPrivate()), earlier);
+  }
+
+  @Override
+  public String describe(RunDefinition run, List<long[]> totals) {
+    return new StatisticsReport(read(run, totals)).text();
+  }
+
+  /**
+   * The result of a run, from the totals of all rounds.
+   *
+   * @throws UserError if they have no rows, or cannot be counts
+   */
+  public static TableStatistics read(RunDefinition run, List<long[]> totals) {
+    try {
+      return new StatisticsQuery(run.dataSpec()).read(totals);
+    } catch (DataFormatException e) {
+      throw UserError.failed(e, "Run %s has no result. %s", run.id(), e.getMessage());
+    }
+  }
+}
