@@ -9,12 +9,20 @@ import com.microsoft.playwright.Browser;
 import com.microsoft.playwright.BrowserContext;
 import com.microsoft.playwright.Locator;
 import com.microsoft.playwright.Page;
+import com.microsoft.playwright.Route;
 import com.microsoft.playwright.options.AriaRole;
 import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.statistics.Distribution;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.page.web.PageAccess;
+import io.coppice.run.algorithm.statistics.StatisticsReport;
+import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.view.RoundProgress;
@@ -25,10 +33,14 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -83,6 +95,48 @@ class PageTest {
             .newContext(new Browser.NewContextOptions().setColorScheme(scheme).setLocale("en"));
     context.setDefaultTimeout((double) Await.LIMIT.toMillis());
     return context;
+  }
+
+  /** The written run has no updates, so the server must not show a result for it. */
+  @Test
+  void statisticsAreDrawnOnlyIfTheyVerify() throws Exception {
+    DataSpec asked =
+        DataSpec.ofTable(
+            Optional.of("label"),
+            List.of("ill", "well"),
+            List.of(new Feature.Number("age", 0, 1, OptionalDouble.empty())));
+    TrainingRun.Builder definition =
+        new RunDraft()
+            .set("agents.expected=4")
+            .statistics(new StatisticsQuery(asked))
+            .complete()
+            .setRunId("study")
+            .setCreatedAt(Instant.now())
+            .setSignatures(SignatureRule.OPTIONAL);
+    try (WrittenRun run = new WrittenRun(log, definition.build());
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      run.write(() -> AGENTS.forEach(run::join));
+      IntStream.range(0, StatisticsQuery.ROUNDS).forEach(_ -> run.playRound(0));
+      Page page = context.newPage();
+      page.navigate(address("run/study"));
+      assertThat(page.locator(".lead")).containsText("has no verified statistics");
+
+      TableStatistics found =
+          new TableStatistics(
+              asked,
+              List.of(
+                  new Distribution.Numbers(
+                      "age", 100, new TreeMap<>(Map.of(40.0, 30L, 42.0, 60L)))),
+              new Distribution.Words("label", 100, 0, Map.of("<b>ill", 75L)));
+      String json = new StatisticsReport(found).json().toString();
+      page.route("**/statistics", route -> route.fulfill(new Route.FulfillOptions().setBody(json)));
+      page.reload();
+      assertThat(page.locator("figure"))
+          .containsText(new String[] {"<b>ill75.0 % (other)25.0 %", "10.0 % missing"});
+      assertThat(page.locator("rect title"))
+          .hasText(new String[] {"40: 30 rows", "41: 0 rows", "42: 60 rows"});
+      assertThat(new AxeBuilder(page).analyze().getViolations()).isEmpty();
+    }
   }
 
   private String address(String view) {

@@ -6,6 +6,7 @@ import { axisChoice, chosenAxis, positions } from './axis.js';
 import { choose, route } from './route.js';
 import { maskBits } from './masks.js';
 import { ruler } from './ruler.js';
+import { statisticsView } from './statistics.js';
 import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, tick, time } from './text.js';
 import './stool.js';
 import './curves.js';
@@ -23,6 +24,7 @@ export function runView(live, redraw) {
   if (!status || !run.about) {
     return html`<main><p class="lead">${live.read === 1 ? `There is no run ${id}.` : 'Reading the log …'}</p></main>`;
   }
+  if (status.algorithm === 'statistics') return statisticsView(status, redraw);
   const moment = momentOf(live, status, run);
   return html`
     <main class="run">
