@@ -69,12 +69,18 @@ public final class DataDefaults {
         : suited;
   }
 
-  /** A user's network expects one input for each number, and windows would multiply ramps. */
+  /** Whether the user has chosen a network that takes one input for each number. */
+  private static boolean hasOtherNetwork(RunDraft draft) {
+    return draft.text(FILE).isPresent()
+        || !draft.text("model.network").orElse("tabular").equals("tabular");
+  }
+
+  /** Windows get no ramps, because they would multiply them. */
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
     if (scalesInput(draft)) {
       return proposed.unscaled();
     }
-    return draft.text(FILE).isPresent() || data.width() > 1 ? proposed.withoutRamps() : proposed;
+    return hasOtherNetwork(draft) || data.width() > 1 ? proposed.withoutRamps() : proposed;
   }
 
   /** Adds how frequent the classes are, in the order that the draft gives, if it does. */
@@ -319,11 +325,10 @@ public final class DataDefaults {
 
   /** Whether a choice counts, because nobody has made another one. */
   public static boolean isOpen(Choice choice, RunDraft draft) {
-    boolean isInFile =
-        (choice.key().startsWith("model.") || choice.key().equals(DECAY))
-            && draft.text(FILE).isPresent();
+    boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
     boolean isFixed = choice.key().startsWith("training.") && draft.hasDifferentialPrivacy();
-    return !isInFile && !isFixed && draft.text(choice.key()).isEmpty();
+    boolean isForeign = choice.key().equals(DECAY) && hasOtherNetwork(draft);
+    return !isInFile && !isForeign && !isFixed && draft.text(choice.key()).isEmpty();
   }
 
   /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */

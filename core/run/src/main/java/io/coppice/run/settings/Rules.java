@@ -463,9 +463,12 @@ public final class Rules {
     expect(
         data.columns().isEmpty() || (input.get(1) == 1 && data.inputs() == input.getFirst()),
         "data.columns",
-        "data.columns becomes %d inputs of height 1, but model.input is %s; leave model.input out.",
+        "data.columns becomes %d inputs of height 1, but model.input is %s; %s.",
         data.inputs(),
-        input);
+        input,
+        data.withoutRamps().inputs() == input.getFirst() && DataSettings.haveRamps(run)
+            ? "remove the ramps of the columns"
+            : "leave model.input out");
     expect(
         data.means().isEmpty() || data.means().size() == input.getFirst(),
         "data.means",

@@ -1,10 +1,12 @@
 package io.coppice.run.view;
 
+import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Privacy;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -93,13 +95,14 @@ public record RunStatus(
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
       // They misread such a run, so the reasons that they give are wrong.
-      if (run.run().hasDifferentialPrivacy() || run.run().continuesFrom().isPresent()) {
-        String feature =
-            run.run().hasDifferentialPrivacy() ? "privacy.epsilon" : "a run that continues another";
-        for (String agent : run.troubledOldAgents()) {
-          missing.put(agent, "must upgrade: its Coppice is too old for " + feature);
-        }
-      }
+      newFeature(run.run())
+          .ifPresent(
+              feature ->
+                  run.troubledOldAgents()
+                      .forEach(
+                          agent ->
+                              missing.put(
+                                  agent, "must upgrade: its Coppice is too old for " + feature)));
       // A partner's agent and keeper often have the same reason.
       for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
         if (run.run().partnersOf(List.of(agent)).stream()
@@ -118,6 +121,19 @@ public record RunStatus(
                               EventText.by(event.getIssuer(), event.getReason()))));
     }
     return missing;
+  }
+
+  /** What versions before 0.1.0 do not know. */
+  private static Optional<String> newFeature(RunDefinition run) {
+    if (run.hasDifferentialPrivacy()) {
+      return Optional.of("privacy.epsilon");
+    }
+    if (run.continuesFrom().isPresent()) {
+      return Optional.of("a run that continues another");
+    }
+    return Optional.of(run.definition().getArchitecture().getNetwork())
+        .filter("tabular"::equals)
+        .map(name -> "the network " + name);
   }
 
   private static String next(RunView run) {

@@ -148,6 +148,16 @@ class TableTrainingTest {
     assertThat(test(run, train(run, data), data).accuracy()).isGreaterThan(0.9);
   }
 
+  /** Partners of earlier versions can take part in such a run. */
+  @Test
+  void anotherNetworkGetsNeitherRampsNorDecay() throws IOException {
+    RunDefinition run =
+        define(table(200, i -> i + ".5," + i % 2), new RunDraft().set("model.network=mlp"));
+
+    assertThat(run.dataSpec().inputs()).isEqualTo(2);
+    assertThat(run.weightDecay(0)).isZero();
+  }
+
   @Test
   void onlyWeightsDecayAndAtMostByATenth() throws IOException {
     RunDraft draft = new RunDraft().set("model.network=logistic").set("training.weight-decay=1");
