@@ -29,7 +29,7 @@ public record Ramps(
   private static final int LEAST_ROWS = 20;
 
   /** With fewer rows for each input of a table, networks overfit. */
-  private static final int ROWS_PER_INPUT = 8;
+  private static final int ROWS_PER_INPUT = 16;
 
   /** Euclidean length of a column's inputs. Longer ones let single rows dominate a step. */
   private static final double LONGEST = 5;
@@ -97,7 +97,7 @@ public record Ramps(
       return Optional.empty();
     }
     long share = Math.ceilDiv(Math.min(rows / ROWS_PER_INPUT, MOST_OF_A_TABLE), columns);
-    List<Double> knots = knots(values, counts, Math.clamp(share, 1, MOST_RAMPS));
+    List<Double> knots = knots(values, counts, Math.clamp(share, 2, MOST_RAMPS));
     if (knots.size() < 2) {
       return Optional.empty();
     }

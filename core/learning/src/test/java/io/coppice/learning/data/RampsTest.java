@@ -57,7 +57,7 @@ class RampsTest {
   @Test
   void wideAndSmallTablesGetFewerRamps() {
     assertThat(of(100_000, _ -> 1, 256).orElseThrow().means()).hasSize(4);
-    assertThat(of(480, _ -> 1, 30).orElseThrow().means()).hasSize(2);
+    assertThat(of(480, _ -> 1, 10).orElseThrow().means()).hasSize(3);
   }
 
   @Test
