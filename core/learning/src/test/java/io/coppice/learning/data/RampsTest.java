@@ -44,7 +44,7 @@ class RampsTest {
     assertThat(of(100, _ -> 1, 1).orElseThrow().knots())
         .containsExactly(4.0, 19.0, 39.0, 59.0, 79.0, 95.0);
     assertThat(of(2, i -> i == 0 ? 100 : 4, 1)).isEmpty();
-    assertThat(of(5, i -> i % 2 * 5, 1).orElseThrow().knots()).containsExactly(1.0, 3.0);
+    assertThat(of(5, i -> i % 2 * 5L, 1).orElseThrow().knots()).containsExactly(1.0, 3.0);
     assertThat(of(0, _ -> 0, 1)).isEmpty();
   }
 

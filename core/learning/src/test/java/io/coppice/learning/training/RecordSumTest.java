@@ -105,7 +105,7 @@ class RecordSumTest {
             "patient,x,label",
             90,
             i -> "P" + i % 30 + "," + (90 + i) + ".5," + (i % 30 == 7 ? 7 : i % 2));
-    DataSpec crafted = all.spec().with(List.of("7", "nobody"), List.of());
+    DataSpec crafted = all.spec().withoutRamps().with(List.of("7", "nobody"), List.of());
     Dataset fitted = all.fitByRecord(crafted, new Shape(1, 1, 1));
     assertThat(fitted.records()).hasDimensions(30, 3);
     assertThat(fitted.aboutRecords()).contains("the same patient");
@@ -135,7 +135,9 @@ class RecordSumTest {
     for (String options : List.of("{window: 4, stride: 2}", "{window: 5}")) {
       Files.writeString(directory.resolve("data.yaml"), options);
       Dataset series = table("patient,x,label", 80, i -> "P" + i / 4 + "," + i + ".5," + i / 4 % 2);
-      assertThatThrownBy(() -> series.fitByRecord(series.spec(), new Shape(1, 1, series.width())))
+      assertThatThrownBy(
+              () ->
+                  series.fitByRecord(series.spec().withoutRamps(), new Shape(1, 1, series.width())))
           .hasMessageStartingWith("With privacy.epsilon, ");
     }
   }
