@@ -268,7 +268,9 @@ public final class DataDefaults {
         ofAgent < 100
             ? Math.clamp(data.size(), 1, 10)
             : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
-    int steps = Math.clamp(ofAgent / batch, 20, 50);
+    // A number to predict allows only half the step size.
+    int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
+    int steps = Math.clamp((long) epochs * (ofAgent / batch), 20, 50 * epochs);
     String size = String.format("%,d samples per agent", ofAgent);
     List<Choice> choices =
         List.of(
