@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -225,12 +226,25 @@ public record DataSpec(
 
   /** The same with one input for each column of numbers. */
   public DataSpec withoutRamps() {
-    List<Feature> plain =
+    return withRamps(_ -> Optional.empty());
+  }
+
+  /** The same, but scaled numbers without ramps end at three deviations from their mean. */
+  public DataSpec bounded() {
+    return withRamps(
+        n ->
+            n.ramps().isEmpty() && n.isScaled()
+                ? Ramps.around(n.mean(), n.deviation())
+                : n.ramps());
+  }
+
+  private DataSpec withRamps(Function<Feature.Number, Optional<Ramps>> ramps) {
+    List<Feature> changed =
         columns.stream()
-            .map(c -> c instanceof Feature.Number number ? number.with(Optional.empty()) : c)
+            .map(c -> c instanceof Feature.Number number ? number.with(ramps.apply(number)) : c)
             .toList();
     return new DataSpec(
-        label, classes, shares, plain, ignored, means, deviations, leftOut, pictures, target);
+        label, classes, shares, changed, ignored, means, deviations, leftOut, pictures, target);
   }
 
   /** The same for images or arrays that are scaled like this. */

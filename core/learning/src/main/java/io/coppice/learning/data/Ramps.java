@@ -121,6 +121,14 @@ public record Ramps(
         new Ramps(knots, means, Moments.rounded(deviation, 2), missing >= Anonymity.LEAST_PEOPLE));
   }
 
+  /** One ramp with the input {@code (value - mean) / deviation}, from about -3 to 3. */
+  static Optional<Ramps> around(double mean, double deviation) {
+    double[] ends = {mean - 3 * deviation, mean + 3 * deviation};
+    return Optional.of(areApart(ends[0], ends[1]) ? rounded(ends) : List.<Double>of())
+        .filter(knots -> knots.size() == 2)
+        .map(knots -> new Ramps(knots, List.of(0.5), 0.167, false));
+  }
+
   private static List<Double> knots(double[] values, long[] counts, int most) {
     long rows = Arrays.stream(counts).sum();
     int first = indexOf(Anonymity.LEAST_PEOPLE, counts);

@@ -363,7 +363,12 @@ public final class RunDraft {
     run.setPruning(new PruningPolicy());
     run.setEvaluation(new Evaluation());
     run.setEncoding(new Encodings());
-    run.setData(LogData.write(readData(found)));
+    DataSpec data = readData(found);
+    // Columns that were written by hand, or by an earlier version, have no ramps.
+    boolean wantsRamps =
+        given.containsKey("data.columns")
+            && "tabular".equals(text("model.network").orElse(defaults.get("model.network")));
+    run.setData(LogData.write(wantsRamps ? data.bounded() : data));
     Map<String, String> chosen = new HashMap<>(defaults);
     algorithmChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));
     chosen.put(PRIVACY, String.valueOf(isPrivate()));

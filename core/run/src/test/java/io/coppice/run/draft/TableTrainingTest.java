@@ -97,12 +97,13 @@ class TableTrainingTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {80, 1200})
-  void theDefinitionOfANarrowPartnerLetsOthersTrain(int rows) throws IOException {
+  @CsvSource({"80, false", "1200, false", "80, true"})
+  void theDefinitionOfANarrowPartnerLetsOthersTrain(int rows, boolean isByHand) throws IOException {
     Dataset first = table(rows, _ -> random.nextGaussian(20, 0.5) + "," + random.nextGaussian());
     Dataset other =
         table(rows, _ -> random.nextGaussian(200, 20) + "," + random.nextGaussian(5, 1));
-    RunDefinition run = define(first, new RunDraft());
+    String columns = "data.columns=[{kind: number, name: x, mean: 20, deviation: 0.5}]";
+    RunDefinition run = define(first, isByHand ? new RunDraft().set(columns) : new RunDraft());
 
     assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
     assertThat(run.fit(other).notes()).anyMatch(note -> note.startsWith("x: "));
