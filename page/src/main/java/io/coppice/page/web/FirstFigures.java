@@ -45,6 +45,7 @@ class FirstFigures {
             .get("runs")
             .valueStream()
             .filter(run -> run.get("state").asText().equals("running") && run.has("score"))
+            .filter(run -> run.has("density"))
             .map(FirstFigures::figures)
             .collect(joining()));
   }
