@@ -61,7 +61,7 @@ function histogram({ name, bars, quartiles: [lower, median, upper] }) {
       )}
     </svg>
     <p><span>${bars[0].name}</span><span>${bars.at(-1).name}</span></p>
-    <p>median ${median}; quartiles ${lower} and ${upper}</p>
+    <p>quartiles ${lower} · ${median} · ${upper}</p>
   `;
 }
 

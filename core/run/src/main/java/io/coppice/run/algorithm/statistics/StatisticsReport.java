@@ -163,11 +163,14 @@ public record StatisticsReport(TableStatistics statistics) {
         (value, count) -> rows[(int) (bar(Math.clamp(value, low, high), width) - first)] += count);
     Map<String, Long> bars = new LinkedHashMap<>();
     for (int b = 0; b < rows.length; b++) {
-      String tail =
-          b == 0 && counts.firstKey() < low
-              ? " or less"
-              : b == rows.length - 1 && counts.lastKey() > high ? " or more" : "";
-      bars.put(Notation.plain(width.multiply(BigDecimal.valueOf(first + b))) + tail, rows[b]);
+      BigDecimal start = width.multiply(BigDecimal.valueOf(first + b));
+      String name = Notation.plain(start);
+      if (b == 0 && counts.firstKey() < start.doubleValue()) {
+        name = "below " + Notation.plain(start.add(width));
+      } else if (b == rows.length - 1 && counts.lastKey() > high) {
+        name += " or more";
+      }
+      bars.put(name, rows[b]);
     }
     return bars;
   }
