@@ -31,6 +31,9 @@ final class RelaySink implements RecordSink {
   /** What a part should take on the link. A cut loses half of that, on average. */
   private static final Duration PART_TIME = Duration.ofSeconds(5);
 
+  /** A commit may wait for the relay's memory. Repeating it would only add to the load. */
+  private static final Duration COMMIT_TIME = Duration.ofSeconds(30);
+
   private final List<Written> records = new ArrayList<>();
 
   /** The records as they travel. They stay until the commit: a relay that restarts forgets them. */
@@ -172,7 +175,12 @@ final class RelaySink implements RecordSink {
         path += (commits ? "&" : "?") + purpose;
       }
       Request request =
-          new Request(commits ? "POST" : "PUT", path, body, PART_TIME, hasTriedCommit);
+          new Request(
+              commits ? "POST" : "PUT",
+              path,
+              body,
+              commits ? COMMIT_TIME : PART_TIME,
+              hasTriedCommit);
       hasTriedCommit |= commits;
       return request;
     }
