@@ -147,7 +147,7 @@ public final class RelayLoad {
             log,
             agents,
             "model.network=logistic",
-            "model.input=[" + 250 * size.kilobytes() + ", 1, 1]",
+            "model.input=[250, " + size.kilobytes() + ", 1]",
             "model.classes=2",
             "rounds=" + (2 * rounds + 1));
     try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
@@ -251,7 +251,7 @@ public final class RelayLoad {
       joining.release();
       for (int round = 0; round < run.definition().getRounds(); round++) {
         awaitRound(reader, serdes, round);
-        writer.begin();
+        writer.beginUpdate(round, () -> false);
         AggregationBenchmark.update(run, round, id, delta, key).send(writer, serdes);
         writer.commit();
       }
