@@ -3,10 +3,14 @@ package io.coppice.run.draft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Ramps;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.ContinuedModel;
@@ -23,6 +27,8 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -118,6 +124,25 @@ class ContinuationTest {
         .isEqualTo(draft(changes + " training.batch=30").complete().build().getTraining());
     assertThat(run.definition().getPruning().getPolicy()).isEqualTo("none");
     assertThat(mask).isEqualTo(pruned);
+  }
+
+  @Test
+  void keepsItsKnotsAlthoughNewDataSuggestOthers() {
+    DataSpec old = table(0, 1, 2);
+    run = RunDefinition.of(draft("model.network=tabular").preparing(old).complete().build(), 0);
+    RunDraft draft = Continuation.settings(draft("").preparing(table(5, 7, 9)), run, false);
+
+    RunDraft next = Continuation.network(draft, run, FROM, Mask.full(run.layout()), List.of("c"));
+
+    DataSpec spec = LogData.read(next.complete().build());
+    assertThat(spec.classes()).containsExactly("a", "b", "c");
+    assertThat(spec.columns()).isEqualTo(old.columns());
+  }
+
+  private static DataSpec table(double low, double middle, double high) {
+    Ramps ramps = new Ramps(List.of(low, middle, high), List.of(0.75, 0.25), 0.5, true);
+    Feature age = new Feature.Number("age", middle, 1, OptionalDouble.empty(), Optional.of(ramps));
+    return DataSpec.ofTable(Optional.of("label"), List.of("a", "b"), List.of(age));
   }
 
   @Test
