@@ -15,6 +15,7 @@ from coppice.reading import open_run
 from coppice.records import Arrays
 from coppice.refused import Refused
 from coppice.rules import too_few
+from coppice.table import Table
 from coppice.taking_part import TakingPart
 from coppice.trainer import Trainer
 
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     import torch
     from torch.utils.data import Dataset
 
-__all__ = ["Refused", "evaluate", "join", "open", "save"]
+__all__ = ["Refused", "Table", "evaluate", "join", "open", "save"]
 
 open = open_run
 
@@ -31,11 +32,11 @@ def join(
         invitation: str | os.PathLike[str],
         *,
         model: "torch.nn.Module | None" = None,
-        data: "Dataset[Any] | None" = None,
+        data: "Dataset[Any] | Table | None" = None,
         loss: "Callable[[Any, Any], torch.Tensor] | None" = None,
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
         device: "str | torch.device | None" = None,
-        test: "Dataset[Any] | None" = None,
+        test: "Dataset[Any] | Table | None" = None,
         client: "NumPyClient | ClientApp | None" = None,
         run_config: Config | None = None,
         node_config: Config | None = None,
@@ -52,7 +53,7 @@ def join(
 
     invitation -- the file that you have from the operator
     model      -- any network; frozen parameters stay as they are, and do not travel
-    data       -- your samples, as pairs of input and target
+    data       -- your samples, as pairs of input and target, or a coppice.Table
     loss       -- loss(outputs, targets) is what training minimises, as a mean over the batch
     step       -- instead of loss, for other data than pairs: step(model, batch) gives the loss of a batch
     device     -- where to train, such as "cuda"; by default, where the model is
@@ -92,7 +93,7 @@ def evaluate(
         directory: str | os.PathLike[str],
         *,
         model: "torch.nn.Module | None" = None,
-        data: "Dataset[Any] | None" = None,
+        data: "Dataset[Any] | Table | None" = None,
         loss: "Callable[[Any, Any], torch.Tensor] | None" = None,
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
         device: "str | torch.device | None" = None,
@@ -126,10 +127,10 @@ def evaluate(
 
 
 def _trainer(
-        model: "torch.nn.Module | None", data: "Dataset[Any] | None",
+        model: "torch.nn.Module | None", data: "Dataset[Any] | Table | None",
         loss: "Callable[[Any, Any], torch.Tensor] | None",
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None", device: "str | torch.device | None",
-        test: "Dataset[Any] | None", client: Any, run_config: Config | None, node_config: Config | None,
+        test: "Dataset[Any] | Table | None", client: Any, run_config: Config | None, node_config: Config | None,
 ) -> Trainer:
     if model is not None and not hasattr(model, "state_dict"):
         raise Refused(f"model= takes a torch.nn.Module, not a {type(model).__name__}: {WRAP}.")

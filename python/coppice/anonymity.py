@@ -11,7 +11,7 @@ from typing import Any
 import torch
 from torch.utils.data import Dataset, default_collate
 
-LEAST_PEOPLE = 5
+from coppice.table import LEAST_PEOPLE
 
 
 class Anonymity:

@@ -85,3 +85,5 @@ def check(opened: OpenedRun, trainer: Trainer) -> None:
     fault = trainer.arrange(model["tensors"])
     if fault:
         raise Refused(f"This is not the network of run {opened.id}: {fault}.")
+    if fault := trainer.prepare(opened.definition):
+        raise Refused(f"Your data do not fit run {opened.id}: {fault}.")

@@ -81,6 +81,9 @@ class ClientTrainer(ABC):
     def record_fault(self) -> str:
         return "it has privacy.epsilon, and a client cannot limit single records; give model=, data= and loss= instead"
 
+    def prepare(self, definition: Record) -> str | None:
+        return None  # a client prepares its data itself
+
     def arrange(self, tensors: list[Record]) -> str | None:
         """Clients have no names for their arrays, so only shapes can be compared."""
         theirs = [tensor["shape"] for tensor in tensors]

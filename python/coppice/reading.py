@@ -17,6 +17,7 @@ from coppice.records import Record, named_event
 from coppice.refused import Refused
 from coppice.relay import START, Log, Relay
 from coppice.run import no_model, read_run
+from coppice.table import Table, encode
 from coppice.trainer import figures
 from coppice.work import distorting_weights
 
@@ -115,6 +116,21 @@ class OpenedRun:
             {**{name: evaluated[name] for name in ("round", "evaluator", "samples", "loss", "density")},
              **figures(evaluated["accuracy"], evaluated.get("answers"))}
             for evaluated in self.events("metrics", "RoundEvaluated")])
+
+    def predict(self, model: "torch.nn.Module", table: Table) -> "torch.Tensor":
+        """A model's outputs for a raw table, [rows, outputs]. Leaves the model in eval mode.
+
+        Raises Refused if the run has no columns, or the table lacks one.
+        """
+        import torch
+
+        try:
+            inputs = torch.from_numpy(encode(table, self.definition))
+        except ValueError as e:
+            raise Refused(f"Your data do not fit run {self.id}: {e}.") from None
+        with torch.no_grad():
+            outputs: torch.Tensor = model.eval()(inputs.to(next(model.parameters(), inputs).device))
+        return outputs
 
     def probabilities(self, logits: "torch.Tensor") -> "torch.Tensor":
         """The probability of each class, [samples, classes], corrected for the run's class weights.

@@ -43,6 +43,9 @@ def trainer_faults(run: Run, trainer: Trainer) -> Iterator[Fault]:
     """Why a network or its data do not fit a run. If they do, the trainer is arranged for it."""
     if fault := trainer.arrange(run.definition["model"]["tensors"]):
         yield fault, "NETWORK"
+    if fault := trainer.prepare(run.definition):
+        yield fault, "DATA"
+        return
     if run.definition["pruning"]["policy"] != "none" and not trainer.prunes:
         yield "it prunes the network, which your client cannot; define it with pruning.policy=none", "NETWORK"
     if run.definition["training"]["classWeights"] and not trainer.knows_classes:

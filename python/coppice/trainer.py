@@ -92,6 +92,9 @@ class Trainer(Protocol):
     def record_fault(self) -> str | None:
         """Why it cannot limit what each record adds, as runs with differential privacy need it."""
 
+    def prepare(self, definition: Record) -> str | None:
+        """Turns raw tables into the inputs of a run. Returns what does not fit."""
+
     def arrange(self, tensors: list[Record]) -> str | None:
         """Takes the order of a run's definition. Returns what does not fit."""
 

@@ -9,9 +9,9 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 import torch
-from torch.utils.data import DataLoader, Dataset, IterableDataset, default_collate
+from torch.utils.data import DataLoader, Dataset, IterableDataset, TensorDataset, default_collate
 
-from coppice.anonymity import LEAST_PEOPLE, Anonymity
+from coppice.anonymity import Anonymity
 from coppice.answers import answers, judged, middle
 from coppice.compact import without_cut_units
 from coppice.lots import ChangedError, Lots, content
@@ -19,6 +19,7 @@ from coppice.randomness import Randomness
 from coppice.records import Arrays, Flags, Floats, Record
 from coppice.refused import Refused
 from coppice.rules import too_few
+from coppice.table import LEAST_PEOPLE, Table, encode
 from coppice.trainer import SUFFIXES, Tested, Trained, Work
 
 Loss = Callable[[Any, Any], torch.Tensor]
@@ -133,8 +134,8 @@ class TorchTrainer:
     prunes = True
 
     def __init__(
-            self, model: torch.nn.Module, data: Dataset[Any], loss: Loss | None, device: str | torch.device | None,
-            test: Dataset[Any] | None, step: Step | None = None,
+            self, model: torch.nn.Module, data: Dataset[Any] | Table, loss: Loss | None,
+            device: str | torch.device | None, test: Dataset[Any] | Table | None, step: Step | None = None,
     ) -> None:
         """A step gives the loss of a batch. Without it, a batch has inputs and targets for the loss."""
         try:
@@ -150,22 +151,27 @@ class TorchTrainer:
                 raise Refused(
                     f"{name} is {value.dtype}, in which small changes get lost. Train in float32: model.float()")
         self.small: tuple[Flags, Network, Places] | None = None  # the network that is trained under a mask
-        self.data = data
+        if any(isinstance(one, Table) and (step or one.targets is None) for one in (data, test)):
+            raise Refused("A Table needs targets, and loss= instead of step=.")
+        self.table = data if isinstance(data, Table) else None
+        self.definition: Record = {}
+        self.rounded: Dataset[Any] | None = None  # the table, for a private run without epsilon
+        self.data: Any = data
         self.loss = loss
         self.step = step
-        self.held_out = test
-        check_samples(data)
+        self.held_out: Any = test
+        check_samples(self.data)
         if test is not None:
-            check_samples(test)
+            check_samples(self.held_out)
         self.lots: Lots | None = None
         self.anonymity: Anonymity | None = None
         self.knows_classes = self.has_many_outputs = False
-        self.try_out()
+        if self.table is None:
+            self.try_out()
         self.local = self.local_buffers()
 
     @property
     def samples(self) -> int:
-        assert isinstance(self.data, Sized)
         return len(self.data)
 
     def fork(self) -> "TorchTrainer":
@@ -187,7 +193,35 @@ class TorchTrainer:
             self.network.model.get_buffer(name).data = value.clone()
 
     def rehearse(self) -> None:
-        """The constructor has tried everything."""
+        """The constructor has tried everything that needs no run."""
+
+    def prepare(self, definition: Record) -> str | None:
+        self.definition = definition
+        try:
+            if isinstance(self.held_out, Table):
+                self.held_out = self.pairs(self.held_out)
+            if self.table is not None:
+                self.data, self.anonymity = self.pairs(self.table), None
+                self.try_out()
+        except ValueError as e:
+            return str(e)
+        return None
+
+    def pairs(self, table: Table, among: Sequence[int] | None = None) -> Dataset[Any]:
+        inputs, targets = torch.from_numpy(encode(table, self.definition, among)), torch.tensor(table.targets)
+        return TensorDataset(inputs, targets.float() if targets.is_floating_point() else targets.long())
+
+    def round_table(self, table: Table, usable: Sequence[int]) -> Anonymity:
+        """Only rows that train count for a group of five."""
+        print("Numbers are rounded to values that five rows share, and rarer words are merged.", flush=True)
+        kept = usable
+        while True:
+            self.rounded = self.pairs(table, kept)
+            anonymity = Anonymity(self.rounded, kept, self.has_many_outputs)
+            if len(anonymity.kept) == len(kept):
+                anonymity.usable = usable
+                return anonymity
+            kept = anonymity.kept
 
     def use_lots(self, path: Path, secret: bytes) -> None:
         self.lots = Lots(self.data, path, secret)
@@ -207,7 +241,9 @@ class TorchTrainer:
         if self.step:
             return usable
         if not self.anonymity or self.anonymity.usable != usable:
-            self.anonymity = Anonymity(self.data, usable, self.has_many_outputs)
+            self.anonymity = (
+                self.round_table(self.table, usable) if self.table
+                else Anonymity(self.data, usable, self.has_many_outputs))
         return self.anonymity.kept
 
     @torch.enable_grad()  # whatever the script has set, as for the steps
@@ -217,6 +253,8 @@ class TorchTrainer:
             batch = self.batch(range(min(2, self.samples)), self.data)
         except (RuntimeError, TypeError) as e:
             raise ValueError(f"The first samples do not fit into one batch: {e}") from e
+        if self.table:
+            batch[0].zero_()  # a refusal is public, and a crafted scaling could make it depend on a cell
         described = "a batch"
         if not self.step:
             if not isinstance(batch, (list, tuple)) or len(batch) != 2:
@@ -268,7 +306,7 @@ class TorchTrainer:
         """If samples hardly differ, or have huge values, each neuron of a linear layer answers to few of them."""
         if next(value for value in self.network.tensors.values() if value.requires_grad).dim() != 2:
             return
-        batch = self.batch(range(0, self.samples, 1 + self.samples // 1000), self.data)
+        batch = self.batch(range(0, self.samples, 1 + self.samples // 1000), self.rounded or self.data)
         inputs = batch[0] if isinstance(batch, (list, tuple)) else None
         if isinstance(inputs, torch.Tensor) and inputs.is_floating_point():
             values = inputs.flatten(1).double()
@@ -337,6 +375,10 @@ class TorchTrainer:
             return self.train_records(work, work.sensitivity)
         if work.seed is not None or not self.lots:
             return self.train_on(self.data, work)
+        if self.table:
+            self.anonymous(self.lots.use())
+            assert self.rounded
+            return self.train_on(self.rounded, work)
         for remedy in (self.lots.read, self.lots.give_up):  # samples that change twice in a row are random
             try:
                 return self.train_on(self.lots, work)
@@ -406,7 +448,6 @@ class TorchTrainer:
             return None
         self.load(parameters)
         self.network.model.eval()
-        assert isinstance(self.held_out, Sized)
         count, total = len(self.held_out), 0.0
         found = []
         with torch.no_grad():

@@ -1,0 +1,77 @@
+"""Raw tables, with the same cases as Java's TableCasesTest."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+from conftest import ROOT
+from test_training import cross_entropy, work
+
+from coppice import Table
+from coppice.reading import OpenedRun
+from coppice.table import encode
+from coppice.training import TorchTrainer
+
+CASES = json.loads((ROOT / "docs" / "privacy" / "table-inputs.json").read_text())["cases"]
+
+
+def run(column: dict[str, Any]) -> dict[str, Any]:
+    logged = json.loads(json.dumps(column).replace("marks-missing", "marksMissing"))
+    return {"runId": "a", "data": {"columns": [logged | {"name": "x", "kind": column["kind"].upper()}]}}
+
+
+def ramps(*knots: float) -> dict[str, Any]:
+    return run({"kind": "number", "ramps": {
+        "knots": knots, "means": [0.5] * (len(knots) - 1), "deviation": 1, "marks-missing": False}})
+
+
+def partner(cells: Any, directory: Path) -> TorchTrainer:
+    table = Table({"x": cells}, np.arange(len(cells)) % 2)
+    trainer = TorchTrainer(torch.nn.Linear(2, 2), table, cross_entropy, "cpu", table)
+    trainer.use_lots(directory / "samples", b"secret")
+    return trainer.fork()
+
+
+@pytest.mark.parametrize("kind", [dict, pd.DataFrame])
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
+def test_gives_the_inputs_of_java(case: dict[str, Any], kind: Any) -> None:
+    table, definition = Table(kind({"x": case["cells"]})), run(case["column"])
+    if case["private"]:
+        assert encode(table, definition, range(len(table))).tolist() == case["inputs"]
+    else:
+        assert OpenedRun(None, definition).predict(torch.nn.Dropout(), table).tolist() == case["inputs"]
+
+
+@pytest.mark.parametrize(("how", "is_exact"), [
+    ({"seed": None}, False), ({"seed": [1]}, True), ({"seed": None, "sensitivity": 1e6}, True)])
+def test_narrow_knots_find_nobody_in_a_private_run(how: dict[str, Any], is_exact: bool, tmp_path: Path) -> None:
+    """The two ramps differ only for the person of 31. With epsilon, the noise hides that person."""
+    trainer = partner(range(60), tmp_path)
+    assert trainer.prepare(ramps(30.5, 31, 31.5)) is None
+    delta = trainer.train(work(trainer.network, steps=1, batch=2000, **how)).delta
+    assert (abs(delta[0] - delta[1]) > 1e-5) == is_exact
+    assert trainer.test(trainer.network.vector()).samples == 60
+
+
+def test_rows_that_wait_do_not_make_a_word_frequent(tmp_path: Path) -> None:
+    for new in (0, 4):
+        trainer = partner(["usual"] * 59 + ["rare"] * (1 + new), tmp_path)
+        assert trainer.prepare(run({"kind": "category", "values": ["rare"]})) is None
+        assert trainer.train(work(trainer.network, seed=None, steps=1, batch=2000)).delta[0] == 0
+
+
+def test_the_trial_sees_no_cell(tmp_path: Path) -> None:
+    trainer, seen = partner(range(60), tmp_path), []
+    trainer.network.model.register_forward_pre_hook(lambda _, inputs: seen.extend(inputs))
+    assert trainer.prepare(ramps(0, 1, 2)) is None
+    assert not torch.cat(seen).any()
+
+
+def test_says_what_does_not_fit(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert "data.columns" in partner(range(60), tmp_path).prepare({"data": None})
+    assert "inputs of [2, 1]" in partner(["1,5", 2], tmp_path).prepare(ramps(0, 1))
+    assert "x: 1 cells, such as '1,5', are not numbers" in capsys.readouterr().out
