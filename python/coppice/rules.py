@@ -13,6 +13,7 @@ NEEDS_SAMPLES = f"a private run needs {LEAST_SAMPLES}, or the sum could show the
 OWN_LOTS = f"So take care yourself: change at least {LEAST_SAMPLES} samples at once, or sums could show them."
 LEAST_STEP, LARGEST_STEP = 0.001, 0.5
 LARGEST_SERVER_RATE, LARGEST_ADAM_RATE = 2, 0.1
+LARGEST_DECAY = 0.03
 LEAST_BATCH = 100  # for a learning rate of 1
 MOST_UNEVEN = 100  # weights are the root of this
 WIDEST_RANGE = 1000  # of a learning rate, that a parameter may change in a round
@@ -134,6 +135,8 @@ def sum_faults(definition: Record, last_round: int) -> Iterator[str]:
     if rate > training["batchSize"] / LEAST_BATCH:
         yield (f"its training.batch is {training['batchSize']}; in a private run it must be at least {LEAST_BATCH}"
                " times training.learning-rate, or the sum could show single samples")
+    if training.get("weightDecay", 0) > LARGEST_DECAY:
+        yield f"its training.weight-decay is above {LARGEST_DECAY}, so the model could hardly move"
     shares = definition["data"]["shares"] if training["classWeights"] and definition["data"] else []
     if shares and max(shares) > MOST_UNEVEN * min(shares):
         yield (f"a class is more than {MOST_UNEVEN} times as frequent as another, so the sum could show samples of a"

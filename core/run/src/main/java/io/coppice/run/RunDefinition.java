@@ -502,10 +502,7 @@ public record RunDefinition(
         * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));
   }
 
-  /**
-   * The share of each weight that decays in a round. It is at most a tenth, so that no definition
-   * can erase the weights of a private run.
-   */
+  /** The share of each weight that decays in a round. It is at most a tenth. */
   public double weightDecay(int round) {
     double perRate =
         definition.getTraining().getWeightDecay() * definition.getTraining().getLocalSteps();

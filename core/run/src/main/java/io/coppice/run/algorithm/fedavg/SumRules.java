@@ -36,6 +36,9 @@ final class SumRules {
   /** Weights are the root of this, so a sample may count ten times as much as another. */
   private static final double MOST_UNEVEN = 100;
 
+  /** More would hold the weights near 0, so that the model hardly moves. */
+  private static final double LARGEST_DECAY = 0.03;
+
   private SumRules() {}
 
   /** Finds what could show single people, in a private run that is valid otherwise. */
@@ -89,6 +92,13 @@ final class SumRules {
             + " training.learning-rate, or the sum could show single samples.",
         training.getBatchSize(),
         LEAST_BATCH);
+    rules.expect(
+        training.getWeightDecay() <= LARGEST_DECAY,
+        "training.weight-decay",
+        "training.weight-decay is %.3g; in a private run it must be at most %s, or the model could"
+            + " hardly move.",
+        training.getWeightDecay(),
+        LARGEST_DECAY);
     double range = run.getPrivacy().getRange() / rate;
     rules.expect(
         range >= 1 && range <= WIDEST_RANGE,

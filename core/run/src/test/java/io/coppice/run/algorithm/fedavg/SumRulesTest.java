@@ -56,6 +56,7 @@ class SumRulesTest {
     training.setLearningRateDecay(given.get("learningRateDecay").asDouble());
     training.setServerOptimiser(ServerOptimiser.valueOf(given.get("serverOptimiser").asText()));
     training.setServerLearningRate(given.get("serverLearningRate").asDouble());
+    training.setWeightDecay(given.get("weightDecay").asDouble());
     training.setClassWeights(given.get("classWeights").asBoolean());
     return run;
   }
