@@ -128,10 +128,11 @@ final class LocalBaseline {
     float[] initial = Personalisation.initial(log, run);
     Personalisation found =
         UserError.reading(
-            "Your data cannot adapt " + run.id(),
-            () ->
-                Personalisation.of(
-                    run, common, initial, data.newest(), data.test(run), this::awaitIdle));
+                "Your data cannot adapt " + run.id(),
+                () ->
+                    Personalisation.of(
+                        run, common, initial, data.newest(), data.test(run, say), this::awaitIdle))
+            .followingScores();
     found.save(file(run));
     say.accept(
         "%s, %s on %s: alone %s, together %s, adapted %s."
@@ -140,8 +141,8 @@ final class LocalBaseline {
                 found.metric(),
                 Figures.count(found.tested(), found.isUnseen() ? "test sample" : "sample"),
                 Personalisation.text(found.alone()),
-                Personalisation.text(found.together()),
-                Personalisation.text(found.adapted())));
+                Personalisation.text(found.together().score()),
+                Personalisation.text(found.adapted().score())));
     if (!found.isUnseen()) {
       say.accept(
           "The run has trained on these samples, which flatters it. For a fair comparison, keep"
@@ -152,7 +153,7 @@ final class LocalBaseline {
             .formatted(
                 found.keepsAdapted() ? "adapted" : "common",
                 file(run),
-                Personalisation.text(found.gain()),
+                Personalisation.text(found.kept().gain()),
                 Personalisation.text(found.adaptationGain())));
   }
 

@@ -147,12 +147,17 @@ public final class OwnData {
   }
 
   /** The partner's test data, which no run trains on; empty if it has none. */
-  Optional<Dataset> test(RunDefinition run) {
+  Optional<Dataset> test(RunDefinition run, Consumer<String> say) {
     try {
       Datasets.Parts parts = Datasets.parts(path, run.dataSpec().label());
-      return parts.isHeldOut() ? Optional.empty() : Optional.of(parts.test());
+      if (parts.isHeldOut()) {
+        return Optional.empty();
+      }
+      run.fit(parts.test());
+      return Optional.of(parts.test());
     } catch (DataFormatException e) {
-      return Optional.empty(); // the comparison says that it has none
+      say.accept("Run " + run.id() + " is compared without test data: " + e.getMessage());
+      return Optional.empty();
     }
   }
 

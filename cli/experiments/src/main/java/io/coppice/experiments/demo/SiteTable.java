@@ -105,10 +105,10 @@ final class SiteTable {
         Figures.count(samples),
         Figures.count(found.tested()) + (found.isUnseen() ? "" : "*"),
         Personalisation.text(found.alone()),
-        Personalisation.text(found.together()),
-        Personalisation.text(found.adapted()),
+        Personalisation.text(found.together().score()),
+        Personalisation.text(found.adapted().score()),
         found.keeps(),
-        Personalisation.text(found.gain()));
+        Personalisation.text(found.kept().gain()));
     if (!found.isUnseen()) {
       remarks.add("* This site has no test data. Its training data flatter together and adapted.");
     }
@@ -118,10 +118,10 @@ final class SiteTable {
         .put("testSamples", found.isUnseen() ? found.tested() : 0)
         .put("metric", metric)
         .put("alone", number(found.alone()))
-        .put("together", number(found.together()))
-        .put("adapted", number(found.adapted()))
+        .put("together", number(found.together().score()))
+        .put("adapted", number(found.adapted().score()))
         .put("keeps", found.keeps())
-        .put("kept", number(found.keepsAdapted() ? found.adapted() : found.together()))
+        .put("kept", number(found.kept().score()))
         .put("model", file.toString());
   }
 

@@ -34,20 +34,24 @@ import java.util.Optional;
  * @param tested number of samples that the scores are from
  * @param isUnseen whether these are test data. Otherwise the common model may have trained on them
  * @param alone score of the run's network, trained on the partner's data only
- * @param gain of the kept model over that one; empty if the samples are too few
- * @param adaptationGain of the adapted model over the common one, likewise
+ * @param adaptationGain of the adapted model over the common one; empty if the samples are too few
  */
 public record Personalisation(
     String metric,
     int tested,
     boolean isUnseen,
     double alone,
-    double together,
-    double adapted,
-    Optional<Interval> gain,
+    Candidate together,
+    Candidate adapted,
     Optional<Interval> adaptationGain,
-    boolean keepsAdapted,
-    TrainedModel kept) {
+    boolean keepsAdapted) {
+
+  /**
+   * A model that the partner could keep.
+   *
+   * @param gain over the partner alone; empty if the samples are too few
+   */
+  public record Candidate(TrainedModel model, double score, Optional<Interval> gain) {}
 
   /** Fewer held-out samples cannot show that the adapted model is better. */
   private static final int LEAST_HELD_OUT = 20;
@@ -109,12 +113,28 @@ public record Personalisation(
         tested.size(),
         test.isPresent(),
         scores.of(ofAlone),
-        scores.of(ofTogether),
-        scores.of(ofAdapted),
-        scores.gain(adapts ? ofAdapted : ofTogether, ofAlone),
+        new Candidate(common, scores.of(ofTogether), scores.gain(ofTogether, ofAlone)),
+        new Candidate(common.adapted(onAll), scores.of(ofAdapted), scores.gain(ofAdapted, ofAlone)),
         scores.gain(ofAdapted, ofTogether),
-        adapts,
-        adapts ? common.adapted(onAll) : common);
+        adapts);
+  }
+
+  /**
+   * The same, but a clear difference in the scores decides. The held-out fifth favours the common
+   * model, which has trained on it. The kept score is then no longer unbiased.
+   */
+  public Personalisation followingScores() {
+    boolean adapts =
+        adaptationGain
+            .filter(gain -> gain.low() > 0 || gain.high() < 0)
+            .map(gain -> gain.low() > 0)
+            .orElse(keepsAdapted);
+    return new Personalisation(
+        metric, tested, isUnseen, alone, together, adapted, adaptationGain, adapts);
+  }
+
+  public Candidate kept() {
+    return keepsAdapted ? adapted : together;
   }
 
   /** Trains the run's network without pruning, and without the others. */
@@ -142,7 +162,8 @@ public record Personalisation(
     try {
       Files.createDirectories(file.toAbsolutePath().getParent());
       WholeFile.write(
-          file, part -> OnnxFile.write(CompactModel.of(kept), CoppiceVersion.read(), part));
+          file,
+          part -> OnnxFile.write(CompactModel.of(kept().model()), CoppiceVersion.read(), part));
     } catch (IOException e) {
       throw UserError.badInput(e, "%s cannot be written: check permissions and free space.", file);
     }

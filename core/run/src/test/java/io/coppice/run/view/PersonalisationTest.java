@@ -73,14 +73,14 @@ class PersonalisationTest {
     Personalisation found = of(patients(1000, false), patients(500, false));
 
     assertThat(found.keeps()).isEqualTo("adapted");
-    assertThat(found.together()).isLessThan(0.6);
-    assertThat(found.adapted()).isGreaterThan(0.88);
+    assertThat(found.together().score()).isLessThan(0.6);
+    assertThat(found.adapted().score()).isGreaterThan(0.88);
     assertThat(Personalisation.text(found.adaptationGain())).startsWith("better (+0.");
     Path file = directory.resolve("models/run.onnx");
     found.save(file);
     TrainedModel saved = OnnxFile.read(file);
     assertThat(saved.parameters())
-        .isEqualTo(found.kept().parameters())
+        .isEqualTo(found.kept().model().parameters())
         .isNotEqualTo(common.parameters());
     assertThat(saved.privacy()).doesNotContain("Epsilon").contains("Nothing protects");
   }
@@ -89,25 +89,26 @@ class PersonalisationTest {
   void siteLikeTheOthersKeepsTheCommonModel() throws IOException {
     Personalisation found = of(patients(1000, true), patients(2000, true));
 
-    assertThat(found.kept()).isSameAs(common);
-    assertThat(Personalisation.text(found.gain())).startsWith("as good");
+    assertThat(found.kept().model()).isSameAs(common);
+    assertThat(Personalisation.text(found.kept().gain())).startsWith("as good");
   }
 
   @Test
-  void testDataDecideNothing() throws IOException {
+  void testDataDecideOnlyIfAsked() throws IOException {
     Personalisation found = of(patients(1000, false), patients(500, true));
 
     assertThat(found.keeps()).isEqualTo("adapted");
     assertThat(Personalisation.text(found.adaptationGain())).startsWith("worse (-0.");
+    assertThat(found.followingScores().kept().model()).isSameAs(common);
   }
 
   @Test
   void fewSamplesTellNothing() throws IOException {
     Personalisation found = of(patients(40, false), null);
 
-    assertThat(found.kept()).isSameAs(common);
+    assertThat(found.kept().model()).isSameAs(common);
     assertThat(found.isUnseen()).isFalse();
-    assertThat(Personalisation.text(found.gain())).isEqualTo("too few samples to tell");
+    assertThat(Personalisation.text(found.kept().gain())).isEqualTo("too few samples to tell");
   }
 
   @Test
