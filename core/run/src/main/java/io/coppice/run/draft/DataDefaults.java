@@ -11,10 +11,12 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -56,7 +58,7 @@ public final class DataDefaults {
     draft
         .text(FILE)
         .ifPresent(file -> checkFits(input, classes, spec.areNumbered(), Path.of(file)));
-    RunDraft suited = draft.preparing(described);
+    RunDraft suited = draft.preparing(withAllowedShares(described, draft));
     if (draft.text(FILE).isPresent()) { // the file defines the input
       return suited;
     }
@@ -81,6 +83,20 @@ public final class DataDefaults {
       return proposed.unscaled();
     }
     return hasOtherNetwork(draft) || data.width() > 1 ? proposed.withoutRamps() : proposed;
+  }
+
+  /**
+   * Raises the shares of classes whose weight a private run would refuse. Probabilities stay
+   * calibrated, because they are corrected for the weights that training uses.
+   */
+  private static DataSpec withAllowedShares(DataSpec spec, RunDraft draft) {
+    if (spec.shares().isEmpty() || !draft.isPrivate() || draft.hasDifferentialPrivacy()) {
+      return spec;
+    }
+    // One less leaves room for the rounding.
+    double least = Moments.rounded(Collections.max(spec.shares()) / (Consent.MOST_UNEVEN - 1), 3);
+    return spec.with(
+        spec.classes(), spec.shares().stream().map(share -> Math.max(share, least)).toList());
   }
 
   /** Adds how frequent the classes are, in the order that the draft gives, if it does. */

@@ -33,6 +33,9 @@ public record Consent(Optional<String> definition, int samples) {
    */
   public static final int LEAST_SAMPLES = 50;
 
+  /** Largest ratio of two class shares. Weights are its root, so a sample may count tenfold. */
+  public static final double MOST_UNEVEN = 100;
+
   /** Takes part in every run, except for private ones that start from weights of somebody. */
   public static final Consent ANY = new Consent(Optional.empty(), LEAST_SAMPLES);
 

@@ -3,18 +3,21 @@ package io.coppice.run.draft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyPair;
 import java.time.Instant;
 import java.util.List;
 import javax.imageio.ImageIO;
@@ -58,6 +61,19 @@ class DataDefaultsTest {
             .setCreatedAt(Instant.EPOCH)
             .build();
     return RunDefinition.of(run, 0);
+  }
+
+  @Test
+  void aVeryRareClassGivesAValidPrivateRun() throws IOException {
+    Dataset data = table(40);
+    DataSpec pooled = data.spec().with(List.of("a", "b"), List.of(0.998, 0.00167));
+    KeyPair key = Signatures.newKeyPair();
+    RunDraft draft = LocalPartners.join(new RunDraft().set("privacy=true"), _ -> key);
+    TrainingRun.Builder run = DataDefaults.of(draft, data, pooled).complete();
+    assertThat(run.getTraining().getClassWeights()).isTrue();
+    assertThat(run.getData().getShares()).containsExactly(0.998, 0.0101);
+    assertThat(DataDefaults.of(new RunDraft(), data, pooled).complete().getData().getShares())
+        .isEqualTo(pooled.shares());
   }
 
   @Test

@@ -33,9 +33,6 @@ final class SumRules {
   /** Of a step, that a parameter may change in a round. The usual range is 16. */
   private static final double WIDEST_RANGE = 1000;
 
-  /** Weights are the root of this, so a sample may count ten times as much as another. */
-  private static final double MOST_UNEVEN = 100;
-
   /** More would hold the weights near 0, so that the model hardly moves. */
   private static final double LARGEST_DECAY = 0.03;
 
@@ -111,13 +108,13 @@ final class SumRules {
     rules.expect(
         !training.getClassWeights()
             || shares.isEmpty()
-            || Collections.max(shares) <= MOST_UNEVEN * Collections.min(shares),
+            || Collections.max(shares) <= Consent.MOST_UNEVEN * Collections.min(shares),
         "data.shares",
         "data.shares goes from %.3g to %.3g; in a private run with training.class-weights, no class may"
             + " be more than %.0f times as frequent as another, or the sum could show samples of a"
             + " rare one.",
         shares.isEmpty() ? 0 : Collections.min(shares),
         shares.isEmpty() ? 0 : Collections.max(shares),
-        MOST_UNEVEN);
+        Consent.MOST_UNEVEN);
   }
 }
