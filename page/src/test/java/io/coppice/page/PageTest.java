@@ -127,7 +127,9 @@ class PageTest {
               List.of(
                   new Distribution.Numbers(
                       "age", 100, new TreeMap<>(Map.of(40.0, 30L, 42.0, 60L)))),
-              new Distribution.Words("label", 100, 0, Map.of("<b>ill", 75L)));
+              new Distribution.Words("label", 100, 0, Map.of("<b>ill", 75L)),
+              List.of(),
+              List.of());
       String json = new StatisticsReport(found).json().toString();
       page.route("**/statistics", route -> route.fulfill(new Route.FulfillOptions().setBody(json)));
       page.reload();

@@ -7,6 +7,7 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.Outline;
 import io.coppice.learning.data.table.RunDoubts;
+import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
@@ -210,7 +211,7 @@ public final class OwnData {
   private static Optional<String> fault(RunDefinition run, Dataset data) {
     try {
       if (Statistics.isOf(run)) {
-        new Outline(data).checkTitles(run.dataSpec());
+        new Outline(data).checkTitlesOfStatistics(run.dataSpec());
         return Optional.empty();
       }
       return Consent.scalingFault(AgentData.of(data).fit(run).train(), run.definition());
@@ -230,6 +231,10 @@ public final class OwnData {
         new Lots(home, data, run.dataSpec(), Statistics.isOf(run) ? "counted-" : "samples-");
     Dataset chosen = ofRun.choose(all.within(fitted, lot));
     tellWaiting("Run " + run.id(), chosen, Statistics.isOf(run) ? usable(data) : fitted, say);
+    if (Statistics.isOf(run)) {
+      ValueGroup.leftOut(chosen, run.dataSpec(), true)
+          .forEach(note -> say.accept("Run " + run.id() + ": " + note));
+    }
     if (Statistics.isOf(run) ? chosen.people() >= LEAST : mayTrain(run, data, chosen, say)) {
       all.remember(lot); // otherwise the agent stays away
       ofRun.remember(chosen);

@@ -102,7 +102,11 @@ record Readings(PartnerHome home) {
     if (isFirst) {
       // Before the classes. Otherwise a wrong title would let the operator try out classes for
       // ever.
-      outline.checkTitles(run.dataSpec());
+      if (Statistics.isOf(run)) {
+        outline.checkTitlesOfStatistics(run.dataSpec());
+      } else {
+        outline.checkTitles(run.dataSpec());
+      }
     }
     if (isFirst && (run.hasDifferentialPrivacy() || differences.isEmpty())) {
       write(file(run), differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE, text);

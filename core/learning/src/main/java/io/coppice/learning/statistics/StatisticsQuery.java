@@ -1,5 +1,6 @@
 package io.coppice.learning.statistics;
 
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -12,10 +13,12 @@ import java.nio.LongBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
@@ -29,7 +32,7 @@ public record StatisticsQuery(DataSpec spec) {
 
   public static final int ROUNDS = 3;
 
-  /** An agent sends 12 kB for a column of numbers, and 29 kB for one with words. */
+  /** An agent sends 12 kB for a column of numbers, and 61 kB for one with words. */
   public static final int MOST_COLUMNS = 1000;
 
   /** Larger counts are garbage, and could overflow. */
@@ -79,12 +82,22 @@ public record StatisticsQuery(DataSpec spec) {
         : spec.columns().get(column) instanceof Feature.Category;
   }
 
-  /**
-   * Length of a round's sum: a histogram per column, and in round 0 also the rows and all words.
-   */
-  public int length(int round) {
-    int sketches = (int) IntStream.range(0, columns()).filter(this::hasWords).count();
-    return columns() * Histogram.CELLS + (round == 0 ? 1 + sketches * WordSketch.LENGTH : 0);
+  /** Length of each round's sum: histograms, all rows, unread rows by column, and words. */
+  public int length() {
+    return sketchAt(columns());
+  }
+
+  private int rowsAt() {
+    return columns() * Histogram.CELLS;
+  }
+
+  private int sketchAt(int column) {
+    int before = (int) IntStream.range(0, column).filter(this::hasWords).count();
+    return rowsAt() + 1 + columns() + before * WordSketch.LENGTH;
+  }
+
+  private long[] sketchIn(long[] total, int column) {
+    return Arrays.copyOfRange(total, sketchAt(column), sketchAt(column + 1));
   }
 
   /**
@@ -94,24 +107,54 @@ public record StatisticsQuery(DataSpec spec) {
    * @param totals the sums of all earlier rounds
    */
   public long[] answer(List<List<ValueGroup>> groups, List<long[]> totals) {
-    LongBuffer answer = LongBuffer.allocate(length(totals.size()));
+    LongBuffer answer = LongBuffer.allocate(length());
     for (int c = 0; c < columns(); c++) {
       answer.put(histogram(c, totals).count(groups.get(c)));
     }
-    if (totals.isEmpty()) {
-      answer.put(
-          groups.stream()
-              .mapToLong(column -> column.stream().mapToLong(ValueGroup::rows).sum())
-              .max()
-              .orElse(0));
-      IntStream.range(0, columns())
-          .filter(this::hasWords)
-          .forEach(c -> answer.put(sketch(groups.get(c))));
-    }
+    long rows =
+        groups.stream()
+            .mapToLong(column -> column.stream().mapToLong(ValueGroup::rows).sum())
+            .max()
+            .orElse(0);
+    answer.put(rows);
+    groups.forEach(column -> answer.put(column.isEmpty() ? rows : 0));
+    IntStream.range(0, columns())
+        .filter(this::hasWords)
+        .forEach(c -> answer.put(sketch(c, ownWords(groups.get(c), rows), rows, totals)));
     return answer.array();
   }
 
-  private static long[] sketch(List<ValueGroup> groups) {
+  /** If round 0 overflows, agents name their most frequent words, and then all count those. */
+  private long[] sketch(int column, Map<String, Long> words, long rows, List<long[]> totals) {
+    if (totals.isEmpty()) {
+      return WordSketch.of(words);
+    }
+    if (!WordSketch.overflows(sketchIn(totals.getFirst(), column))) {
+      return new long[WordSketch.LENGTH];
+    }
+    if (totals.size() == 1) {
+      double share = (double) rows / totals.getFirst()[rowsAt()];
+      // With true counts, the difference to round 2 would show those of single agents.
+      return WordSketch.of(WordSketch.candidates(words, share), _ -> Anonymity.LEAST_PEOPLE);
+    }
+    Set<String> named = new HashSet<>(WordSketch.read(sketchIn(totals.get(1), column)).keySet());
+    named.add("");
+    return WordSketch.of(named, word -> words.getOrDefault(word, 0L));
+  }
+
+  /** The words of a round, scaled to the rows of round 0, which may have had other agents. */
+  private Map<String, Long> words(int column, long[] total, long rows) {
+    double scale = (double) rows / Math.max(1, total[rowsAt()]);
+    Map<String, Long> words = WordSketch.read(sketchIn(total, column));
+    words.replaceAll((_, count) -> (long) (count * scale));
+    words.entrySet().removeIf(word -> !isWord(word.getKey()) || word.getValue() == 0);
+    return words;
+  }
+
+  private static Map<String, Long> ownWords(List<ValueGroup> groups, long rows) {
+    if (groups.isEmpty()) {
+      return Map.of("", rows);
+    }
     Map<String, Long> words = new HashMap<>();
     for (ValueGroup group : groups) {
       group
@@ -119,7 +162,7 @@ public record StatisticsQuery(DataSpec spec) {
           .filter(StatisticsQuery::isWord)
           .ifPresent(word -> words.merge(word, group.rows(), Long::sum));
     }
-    return WordSketch.of(words);
+    return words;
   }
 
   /** Longer texts, and those that would command a terminal, count as "other". */
@@ -148,21 +191,18 @@ public record StatisticsQuery(DataSpec spec) {
    * @throws DataFormatException if they have no rows, or cannot be counts
    */
   public TableStatistics read(List<long[]> totals) {
-    int at = columns() * Histogram.CELLS;
-    long rows = totals.getFirst()[at++];
+    long rows = totals.getFirst()[rowsAt()];
     if (rows == 0) {
       throw new DataFormatException(
           "No rows were counted: no agent has five people, or a sum is void.");
     }
     List<Distribution> all = new ArrayList<>();
+    List<String> unread = new ArrayList<>();
+    List<String> overflowed = new ArrayList<>();
     for (int c = 0; c < columns(); c++) {
-      Map<String, Long> words = new HashMap<>();
-      if (hasWords(c)) {
-        words.putAll(
-            WordSketch.read(Arrays.copyOfRange(totals.getFirst(), at, at + WordSketch.LENGTH)));
-        words.keySet().removeIf(word -> !isWord(word));
-        at += WordSketch.LENGTH;
-      }
+      boolean overflows = hasWords(c) && WordSketch.overflows(sketchIn(totals.getFirst(), c));
+      Map<String, Long> words =
+          hasWords(c) ? words(c, overflows ? totals.getLast() : totals.getFirst(), rows) : Map.of();
       boolean isLabel = c == spec.columns().size();
       String name = isLabel ? spec.label().orElse("label") : spec.columns().get(c).name();
       Distribution.Numbers numbers =
@@ -174,8 +214,15 @@ public record StatisticsQuery(DataSpec spec) {
             "The counts of %s do not add up: an agent or a keeper has sent garbage.", name);
       }
       all.add(!hasWords(c) || (!isLabel && areNumbers(numbers, texts)) ? numbers : texts);
+      if (totals.getFirst()[rowsAt() + 1 + c] != 0) {
+        unread.add(name);
+      }
+      if (overflows && all.getLast() instanceof Distribution.Words) {
+        overflowed.add(name);
+      }
     }
-    return new TableStatistics(spec, all.subList(0, all.size() - 1), all.getLast());
+    return new TableStatistics(
+        spec, all.subList(0, all.size() - 1), all.getLast(), unread, overflowed);
   }
 
   /** As in a single table, postal codes and limits such as {@code <50} are words. */
@@ -200,7 +247,7 @@ public record StatisticsQuery(DataSpec spec) {
     var groups = agents.stream().map(data -> ValueGroup.of(data, spec, isPrivate)).toList();
     List<long[]> totals = new ArrayList<>();
     for (int round = 0; round < ROUNDS; round++) {
-      long[] total = new long[length(round)];
+      long[] total = new long[length()];
       for (List<List<ValueGroup>> own : groups) {
         long[] answer = answer(own, totals);
         Arrays.setAll(total, i -> total[i] + answer[i]);

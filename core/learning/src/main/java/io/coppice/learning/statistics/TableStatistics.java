@@ -22,12 +22,33 @@ import java.util.stream.Stream;
  * The tables of all agents, column by column.
  *
  * @param asked as in {@link StatisticsQuery}
+ * @param unread the columns that an agent lacks or does not read; its rows count as missing
+ * @param overflowed the columns with more words than a sum has room for
  */
-public record TableStatistics(DataSpec asked, List<Distribution> columns, Distribution label) {
+public record TableStatistics(
+    DataSpec asked,
+    List<Distribution> columns,
+    Distribution label,
+    List<String> unread,
+    List<String> overflowed) {
 
   /** Each agent rounds its own to a multiple of five. */
   public long rows() {
     return label.rows();
+  }
+
+  /** What the figures of some columns leave out, in sentences. */
+  public List<String> caveats() {
+    Notes notes = new Notes();
+    notes.addIf(
+        !unread.isEmpty(),
+        "An agent lacks or does not read %s: its rows count as missing.",
+        DataSpec.listed(unread));
+    notes.addIf(
+        !overflowed.isEmpty(),
+        "Too many words in %s: only the most frequent ones of each agent show.",
+        DataSpec.listed(overflowed));
+    return notes.list();
   }
 
   /** The label, and then the other columns. */
@@ -43,6 +64,7 @@ public record TableStatistics(DataSpec asked, List<Distribution> columns, Distri
    */
   public Proposal proposal() {
     Notes notes = new Notes();
+    caveats().forEach(notes::add);
     List<Distribution> useful = columns.stream().filter(column -> fault(column).isEmpty()).toList();
     List<String> ignored = new ArrayList<>(asked.ignored());
     List<String> reasons = new ArrayList<>();
@@ -56,7 +78,10 @@ public record TableStatistics(DataSpec asked, List<Distribution> columns, Distri
       }
     }
     if (useful.isEmpty() || (label instanceof Distribution.Numbers && fault(label).isPresent())) {
-      throw new DataFormatException("In groups of five people, too few values differ.");
+      throw new DataFormatException(
+          "%s",
+          ("In groups of five people, too few values differ. " + String.join(" ", caveats()))
+              .strip());
     }
     notes.addIf(!reasons.isEmpty(), "Left out after the statistics: %s.", DataSpec.listed(reasons));
     notes.addIf(
@@ -77,7 +102,10 @@ public record TableStatistics(DataSpec asked, List<Distribution> columns, Distri
   }
 
   /** Why nothing can be learnt from a column. */
-  private static Optional<String> fault(Distribution column) {
+  private Optional<String> fault(Distribution column) {
+    if (unread.contains(column.name())) {
+      return Optional.of("not every agent reads it");
+    }
     if (column.filled() == 0) {
       return Optional.of("no agent has five people with a value");
     }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.learning.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 
 /**
  * Counts words that nobody has listed beforehand, in a vector that can be summed: an invertible
@@ -40,6 +42,9 @@ final class WordSketch {
   /** Of one agent. The sum can be read up to about 180 different ones. */
   private static final int MOST_PIECES = 130;
 
+  /** Of all agents, when they share the room. */
+  private static final int SHARED_PIECES = 160;
+
   /** Length of the vector. A bucket has its rows, and then the fields. */
   static final int LENGTH = HASHES * BUCKETS_PER_HASH * (1 + FIELDS);
 
@@ -47,17 +52,43 @@ final class WordSketch {
 
   /** The vector for the rows of some words. If they are too many, it has the most frequent ones. */
   static long[] of(Map<String, Long> words) {
+    return of(frequent(words, MOST_PIECES), words::get);
+  }
+
+  /** The vector for all of these words. */
+  static long[] of(Collection<String> words, ToLongFunction<String> rows) {
     long[] sketch = new long[LENGTH];
+    words.forEach(
+        word -> pieces(word).forEach(piece -> add(sketch, piece, rows.applyAsLong(word))));
+    return sketch;
+  }
+
+  /**
+   * The most frequent words that fit into an agent's part of the room.
+   *
+   * @param share from 0 to 1
+   */
+  static List<String> candidates(Map<String, Long> words, double share) {
+    return frequent(words, Math.clamp((long) (share * SHARED_PIECES), 1, SHARED_PIECES));
+  }
+
+  private static List<String> frequent(Map<String, Long> words, int mostPieces) {
+    List<String> frequent = new ArrayList<>();
     Set<List<Long>> added = new HashSet<>();
     for (String word : byFrequency(words)) {
-      List<List<Long>> pieces = pieces(word);
-      added.addAll(pieces);
-      if (added.size() > MOST_PIECES) {
+      added.addAll(pieces(word));
+      if (added.size() > mostPieces) {
         break;
       }
-      pieces.forEach(piece -> add(sketch, piece, words.get(word)));
+      frequent.add(word);
     }
-    return sketch;
+    return frequent;
+  }
+
+  /** Whether a sum has words that cannot be read. */
+  static boolean overflows(long[] total) {
+    Map<String, Long> found = read(total);
+    return !Arrays.equals(total, of(found.keySet(), found::get));
   }
 
   /** The most frequent word first. */

@@ -9,6 +9,7 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.data.table.Outline;
 import io.coppice.learning.data.table.ValueGroup;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -174,16 +175,20 @@ class StatisticsQueryTest {
       int rows = 50 + seed;
       Dataset data =
           table(
-              "patient,a,b,label",
+              "patient,a,b,c",
               rows,
               i -> i + "," + cell.get() + "," + cell.get() + "," + cell.get());
-      DataSpec spec = asking(words("a"), new Feature.Number("b", seed, 1e-9, OptionalDouble.of(7)));
+      DataSpec spec =
+          DataSpec.ofTable(
+              Optional.of("c"),
+              List.of("0", "1"),
+              List.of(words("a"), new Feature.Number("b", seed, 1e-9, OptionalDouble.of(7))));
       var groups = ValueGroup.of(data, spec, true);
       assertThat(
               ValueGroup.of(
                   data,
                   DataSpec.ofTable(
-                      Optional.of("a"), List.of("1", "x"), List.of(words("label"), words("b"))),
+                      Optional.of("a"), List.of("1", "x"), List.of(words("c"), words("b"))),
                   true))
           .isEqualTo(groups.reversed());
       for (List<ValueGroup> column : groups) {
@@ -207,6 +212,111 @@ class StatisticsQueryTest {
         .hasMessageContaining("names people");
     assertThat(ValueGroup.of(data, asking(words("lab")), true).getFirst())
         .allMatch(group -> group.word().isEmpty());
+  }
+
+  @Test
+  void freeTextAndNamesAreNotSentEvenAsTheLabel() throws IOException {
+    Dataset data =
+        table(
+            "x,note,surname,scale,c",
+            200,
+            i ->
+                "%d.5,%s,%s,mg,%d"
+                    .formatted(
+                        i,
+                        i < 60 ? "has hiv" : i < 100 ? i + " pills" : i == 100 ? "7" : "",
+                        i < 20 ? "Lee" : "",
+                        i % 2));
+    for (String label : List.of("c", "note", "surname")) {
+      List<Feature> columns =
+          Stream.of("c", "note", "surname", "scale")
+              .filter(name -> !name.equals(label))
+              .map(StatisticsQueryTest::words)
+              .toList();
+      DataSpec spec = DataSpec.ofTable(Optional.of(label), List.of("0", "1"), columns);
+      assertThat(
+              ValueGroup.of(data, spec, true).stream()
+                  .flatMap(List::stream)
+                  .flatMap(group -> group.word().stream()))
+          .containsOnly("", "0", "1", "mg");
+    }
+  }
+
+  @Test
+  void frequentWordsSurviveTooManyLocalOnesWithTheirFullCount() throws IOException {
+    Dataset[] sites = new Dataset[5];
+    for (int site : List.of(0, 1, 2, 3, 4)) {
+      int flu = site == 0 ? 5 : 100;
+      sites[site] =
+          table(
+              "patient,diagnosis,label",
+              510 + flu,
+              i ->
+                  i
+                      + ","
+                      + (i < 500 ? "s" + site + "c" + i / 10 : i < 510 ? "" : "flu")
+                      + ","
+                      + i % 2);
+    }
+    TableStatistics found = statistics(sites);
+    var diagnosis = (Distribution.Words) found.columns().getFirst();
+    assertThat(diagnosis.counts()).containsEntry("flu", 405L).hasSizeGreaterThan(140);
+    assertThat(diagnosis.missing()).isEqualTo(50);
+    assertThat(found.proposal().notes())
+        .anyMatch(note -> note.startsWith("Too many words in diagnosis"));
+    assertThat(statistics(sites[0], sites[1]).caveats()).isEmpty();
+  }
+
+  @Test
+  void unreadAndAbsentColumnsAreMissingWithoutAQuestion() throws IOException {
+    Dataset first =
+        table(
+            "x,date_of_death,work,label",
+            100,
+            i -> i + ".5,," + (i < 50 ? "sea," : "home,") + i % 2);
+    Dataset second =
+        table("x,date_of_death,label", 100, i -> i + ".5,2020-01-1" + i % 9 + "," + i % 2);
+    DataSpec asked = StatisticsQuery.of(first, first.spec()).spec();
+    Outline outline = new Outline(second);
+    outline.checkTitlesOfStatistics(asked);
+    DataSpec misspelt = asking(new Feature.Number("xx", 0, 1, OptionalDouble.empty()));
+    assertThatThrownBy(() -> outline.checkTitlesOfStatistics(misspelt))
+        .hasMessageContaining("no column xx");
+    assertThat(outline.differencesOfStatistics(asked)).isEmpty();
+    assertThat(outline.differencesOfStatistics(asking(words("work"), words("date_of_death"))))
+        .singleElement()
+        .asString()
+        .contains("reads only 0");
+    assertThat(ValueGroup.leftOut(second, asked, true))
+        .singleElement()
+        .asString()
+        .contains("date_of_death", "work");
+
+    TableStatistics found = statistics(first, second);
+    assertThat(found.columns()).extracting(Distribution::missing).containsExactly(0L, 200L, 100L);
+    assertThat(found.unread()).containsExactly("date_of_death", "work");
+    assertThat(found.proposal().spec().columns()).extracting(Feature::name).containsExactly("x");
+  }
+
+  @Test
+  void fourDatesLookLikeAnEmptyColumn() throws IOException {
+    String head = "x,date_of_death,label";
+    Dataset none = table(head, 100, i -> i + ".5,," + i % 2);
+    Dataset four = table(head, 100, i -> i + ".5," + (i < 4 ? "2020-01-11," : ",") + i % 2);
+    assertThat(statistics(none, four)).isEqualTo(statistics(none, none));
+  }
+
+  @Test
+  void theOwnerLearnsWhichRowsAreNotCounted() throws IOException {
+    Dataset data =
+        table(
+            "patient,x,label", 4600, i -> (i < 4000 ? i / 1000 : i / 10) + "," + i + ".5," + i % 2);
+    assertThat(statistics(data).rows()).isEqualTo(640);
+    assertThat(ValueGroup.leftOut(data, data.spec(), true))
+        .singleElement()
+        .asString()
+        .contains("3,960 of 4,600");
+    assertThat(ValueGroup.leftOut(data, data.spec(), false)).isEmpty();
   }
 
   @Test

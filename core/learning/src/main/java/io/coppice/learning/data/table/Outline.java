@@ -184,7 +184,17 @@ public final class Outline {
       lacking.removeIf(new Vocabulary(spec.classes())::contains);
       found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
     }
-    for (Feature feature : spec.columns()) {
+    // Statistics count absent and unread columns as missing.
+    List<Feature> read =
+        spec.columns().stream()
+            .filter(
+                c ->
+                    setsWords
+                        || find(c.name())
+                            .map(own -> kinds.get(own) != Kind.UNREAD)
+                            .orElse(isNeeded(c)))
+            .toList();
+    for (Feature feature : read) {
       find(feature.name())
           .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
           .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
@@ -196,9 +206,9 @@ public final class Outline {
             .filter(kind -> kind == Kind.NUMBERS || kind == Kind.WORDS)
             .count();
     found.addIf(
-        isStrict && 2 * spec.columns().size() < readable,
+        isStrict && 2 * read.size() < readable,
         "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination.",
-        spec.columns().size());
+        read.size());
     return found.list();
   }
 
@@ -226,8 +236,22 @@ public final class Outline {
    * @throws DataFormatException if one is missing
    */
   public void checkTitles(DataSpec spec) {
+    checkTitles(spec, spec.columns());
+  }
+
+  private void checkTitles(DataSpec spec, List<Feature> needed) {
     data.checkColumns(spec);
-    table.ifPresent(own -> spec.columns().forEach(feature -> own.column(feature.name())));
+    table.ifPresent(own -> needed.forEach(feature -> own.column(feature.name())));
     TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
+  }
+
+  /** The same for statistics, which need only the label and the columns of numbers. */
+  public void checkTitlesOfStatistics(DataSpec spec) {
+    checkTitles(spec, spec.columns().stream().filter(Outline::isNeeded).toList());
+  }
+
+  /** Statistics ask for numbers only if the first table uses them, so a wrong title is likely. */
+  private static boolean isNeeded(Feature column) {
+    return column instanceof Feature.Number;
   }
 }

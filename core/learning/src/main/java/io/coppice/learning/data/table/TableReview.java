@@ -138,18 +138,27 @@ final class TableReview {
     }
     long numbers = column.range().getCount();
     List<String> words = frequent(column);
-    boolean areFew = different <= MOST_VALUES && LEAST_ROWS * different <= filled;
-    boolean fewFillMost =
-        numbers == 0
-            && words.size() <= MOST_VALUES
-            && 2 * column.count(new Vocabulary(words)::contains) > filled;
-    if (areFew || fewFillMost) {
+    if (isCategory(column, words)) {
       return words.isEmpty() ? Optional.of("fewer than 5 people have each word") : Optional.empty();
     }
     return Optional.of(
         LEAST_ROWS * numbers > filled
             ? format("%,d of %,d values are no numbers", filled - numbers, filled)
             : format("%,d different words in %,d rows", different, filled));
+  }
+
+  /**
+   * Tells a category from free text.
+   *
+   * @param frequent the words that five people have
+   */
+  static boolean isCategory(Column column, List<String> frequent) {
+    boolean areFew =
+        column.different() <= MOST_VALUES && LEAST_ROWS * column.different() <= column.filled();
+    return areFew
+        || (column.range().getCount() == 0
+            && frequent.size() <= MOST_VALUES
+            && 2 * column.count(new Vocabulary(frequent)::contains) > column.filled());
   }
 
   /** The words that may be in a definition, in their usual order and most frequent spelling. */

@@ -5,6 +5,8 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Levels;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -42,8 +44,9 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
    * @param data a table as it was read
    * @param isPrivate whether equal rows count as one person, as in private training
    * @return for each of the columns of {@code wanted}, and then for its label; no groups if there
-   *     are fewer than five people
-   * @throws DataFormatException if a column is missing, names people, or is wanted twice
+   *     are fewer than five people, or if the column is absent or not read
+   * @throws DataFormatException if the label is missing, or a column names people or is wanted
+   *     twice
    */
   public static List<List<ValueGroup>> of(Dataset data, DataSpec wanted, boolean isPrivate) {
 
@@ -63,26 +66,93 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
     long[] persons = owners.values().stream().mapToLong(person -> person).toArray();
     List<List<ValueGroup>> groups = new ArrayList<>();
     for (Feature feature : wanted.columns()) {
-      Column column = table.column(feature.name());
-      // So many numbers may be pseudonyms that nobody has recognised, each with many rows.
-      boolean mayName = column.isNumber() && column.different() >= Role.MANY;
       groups.add(
-          of(column, rows, persons).stream()
-              .map(
-                  g ->
-                      new ValueGroup(
-                          g.number, g.word.filter(word -> !mayName || word.isEmpty()), g.rows))
-              .toList());
+          readable(data, feature)
+              .map(column -> withoutFreeText(column, of(column, rows, persons), List.of()))
+              .orElse(List.of()));
     }
-
-    groups.add(
-        table.options().ranges().isEmpty()
-            ? of(label, rows, persons)
-            : of(
-                _ -> Float.NaN,
-                i -> Optional.of(ClassColumn.name(table, label, rows[i], false)),
-                persons));
+    if (!table.options().ranges().isEmpty()) {
+      groups.add(
+          of(
+              _ -> Float.NaN,
+              i -> Optional.of(ClassColumn.name(table, label, rows[i], false)),
+              persons));
+    } else if (ClassColumn.byTitle(table, Optional.empty()).equals(Optional.of(label))) {
+      groups.add(of(label, rows, persons));
+    } else { // the operator has chosen it
+      groups.add(withoutFreeText(label, of(label, rows, persons), wanted.classes()));
+    }
     return groups;
+  }
+
+  /** For the owner: the rows and columns that the groups of a table leave out, in sentences. */
+  public static List<String> leftOut(Dataset data, DataSpec wanted, boolean isPrivate) {
+    Notes notes = new Notes();
+    if (isPrivate) {
+      Anonymity.withoutDominantPeople(data).notes().stream()
+          .filter(note -> !data.notes().contains(note))
+          .forEach(notes::add);
+    }
+    List<String> unread =
+        wanted.columns().stream()
+            .filter(c -> readable(data, c).isEmpty())
+            .map(Feature::name)
+            .toList();
+    notes.addIf(
+        !unread.isEmpty(),
+        "Absent or not read here, so counted as missing: %s. If one is a feature, check its title,"
+            + " or write 'keep: [COLUMN]' in %s.",
+        DataSpec.listed(unread),
+        TableOptions.FILE);
+    return notes.list();
+  }
+
+  /** The result is public, so a column that fewer than five people fill passes for an empty one. */
+  private static Optional<Column> readable(Dataset data, Feature feature) {
+    TableSamples samples = TableSamples.of(data).orElseThrow();
+    return samples
+        .table()
+        .find(feature.name())
+        .filter(
+            column ->
+                column.hasWords()
+                    ? column.role() == Role.VALUES || peopleWithValue(data, column) < LEAST
+                    : column.role() == Role.VALUES && column.isNumber());
+  }
+
+  private static long peopleWithValue(Dataset data, Column column) {
+    TableSamples samples = TableSamples.of(data).orElseThrow();
+    return IntStream.range(0, data.size())
+        .filter(i -> column.word(samples.lastRow(data.position(i))) != Column.EMPTY)
+        .mapToLong(data::person)
+        .distinct()
+        .count();
+  }
+
+  /**
+   * Words are published, so only those of a category stay.
+   *
+   * @param known words that are public already
+   */
+  private static List<ValueGroup> withoutFreeText(
+      Column column, List<ValueGroup> groups, List<String> known) {
+    // So many numbers may be pseudonyms that nobody has recognised, each with many rows.
+    boolean mayName =
+        column.role() != Role.VALUES || (column.isNumber() && column.different() >= Role.MANY);
+    List<String> words =
+        groups.stream().flatMap(g -> g.word.stream()).filter(word -> !word.isEmpty()).toList();
+    boolean isCategory = TableReview.isCategory(column, words);
+    Vocabulary listed = new Vocabulary(known);
+    return groups.stream()
+        .map(
+            g ->
+                !mayName && (isCategory || !Float.isNaN(g.number))
+                    ? g
+                    : new ValueGroup(
+                        g.number,
+                        g.word.filter(word -> word.isEmpty() || listed.contains(word)),
+                        g.rows))
+        .toList();
   }
 
   private static List<ValueGroup> of(Column column, int[] rows, long[] persons) {

@@ -14,9 +14,9 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.IntConsumer;
-import java.util.stream.IntStream;
 
 /**
  * Federated statistics of tables: rows, missing values, histograms and words. It has no
@@ -53,7 +53,7 @@ public final class Statistics extends SumAlgorithm {
   @Override
   public List<Integer> lengths(TrainingRun run) {
     StatisticsQuery query = new StatisticsQuery(LogData.read(run.getData()));
-    return IntStream.range(0, StatisticsQuery.ROUNDS).mapToObj(query::length).toList();
+    return Collections.nCopies(StatisticsQuery.ROUNDS, query.length());
   }
 
   @Override
@@ -71,13 +71,13 @@ public final class Statistics extends SumAlgorithm {
   /** The rows stay as they were read. Otherwise the run's classes could choose who is counted. */
   @Override
   public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
-    new Outline(data.train()).checkTitles(run.dataSpec());
-    if (!run.isPrivate()) {
-      return AgentData.of(data.train());
+    new Outline(data.train()).checkTitlesOfStatistics(run.dataSpec());
+    Dataset chosen = data.train();
+    if (run.isPrivate()) {
+      chosen = data.privately().apply(chosen);
+      checkPeople.accept(chosen.people());
     }
-    Dataset chosen = data.privately().apply(data.train());
-    checkPeople.accept(chosen.people());
-    return AgentData.of(chosen);
+    return AgentData.of(chosen.noting(ValueGroup.leftOut(chosen, run.dataSpec(), run.isPrivate())));
   }
 
   @Override

@@ -24,7 +24,8 @@ import java.util.stream.Stream;
 public record StatisticsReport(TableStatistics statistics) {
 
   private static final String ROUNDING =
-      "Agents count groups of at least five people, and round to five rows. Rarer values do not show.";
+      "Agents count groups of at least five people, and round to five rows. Rarer values do not show."
+          + " In a private run, nobody counts with more rows than five people of the same agent have.";
 
   private static final List<String> HEAD =
       List.of(
@@ -80,6 +81,10 @@ public record StatisticsReport(TableStatistics statistics) {
         .toList();
   }
 
+  private String caveats() {
+    return (ROUNDING + " " + String.join(" ", statistics.caveats())).strip();
+  }
+
   /** With aligned columns. */
   public String text() {
     TextTable table = new TextTable(2, HEAD.toArray(String[]::new));
@@ -90,7 +95,11 @@ public record StatisticsReport(TableStatistics statistics) {
     }
     StringWriter text = new StringWriter();
     table.print(new PrintWriter(text));
-    return "%s%n%s. %s".formatted(text, Figures.count(statistics.rows(), "row"), ROUNDING);
+    return "%s%n%s. %s"
+        .formatted(
+            text,
+            Figures.count(statistics.rows(), "row"),
+            caveats().replace(". ", "." + System.lineSeparator()));
   }
 
   /** The same lines as CSV. */
@@ -117,7 +126,7 @@ public record StatisticsReport(TableStatistics statistics) {
         JsonNodeFactory.instance
             .objectNode()
             .put("rows", statistics.rows())
-            .put("rounding", ROUNDING);
+            .put("rounding", caveats());
     for (Distribution column : statistics.all()) {
       ObjectNode one =
           json.withArrayProperty("columns")
