@@ -68,7 +68,7 @@ public final class AgentProgram extends Program {
       hideParamSyntax = true)
   private List<String> keepers = List.of();
 
-  @Option(names = "--max-epsilon", paramLabel = "LIMIT", defaultValue = "8")
+  @Option(names = "--max-epsilon", paramLabel = "LIMIT")
   private String maxEpsilon;
 
   @Option(names = "--budget", paramLabel = "FILE")
@@ -80,6 +80,7 @@ public final class AgentProgram extends Program {
   private Optional<AgentSlot> slot = Optional.empty();
   private AgentIdentity identity;
   private AgentData own;
+  private boolean onlyNamedStatistics;
 
   /** Empty if the owner has named the definition, or even accepts open runs. */
   private Optional<Outline> outline = Optional.empty();
@@ -94,7 +95,12 @@ public final class AgentProgram extends Program {
     cluster.forAgent(name);
     Consent given = consent.read().withSamples(Math.max(samples, Consent.LEAST_SAMPLES));
     AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
-    Budget.Limit limit = UserError.reading("--max-epsilon", () -> Budget.Limit.parse(maxEpsilon));
+    Budget.Limit limit =
+        UserError.reading(
+            "--max-epsilon", () -> Budget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
+    boolean limitsEpsilon = maxEpsilon != null && Double.isFinite(limit.epsilon());
+    onlyNamedStatistics =
+        (privacy == Demand.required || limitsEpsilon) && given.definition().isEmpty();
     Path spent =
         budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
     identity =
@@ -113,6 +119,9 @@ public final class AgentProgram extends Program {
   }
 
   private AgentData dataFor(RunDefinition run) {
+    if (onlyNamedStatistics) {
+      PrivacyDemand.checkStatistics(run, runs);
+    }
     outline.ifPresent(usual -> PrivacyDemand.checkReading(run, usual));
     return own;
   }

@@ -3,6 +3,7 @@ package io.coppice.agent;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.service.Health;
 import io.coppice.service.RunService;
@@ -74,7 +75,12 @@ public final class AgentService extends RunService {
   protected List<Supervised<?>> workers(RunDefinition run) {
     if (!wanted.isEmpty()) {
       boolean isPart =
-          wanted.stream().anyMatch(id -> Statistics.precedes(run, id)) && !wasFinished(run);
+          wanted.stream()
+              .anyMatch(
+                  id ->
+                      Statistics.precedes(run, id)
+                          && !wasFinished(run)
+                          && isOnlyAttempt(run, id, log.runs(), this::endedEmpty));
       return wanted.contains(run.id()) || isPart ? List.of(runner(run)) : List.of();
     }
     if (run.definition().getTrustedKeys() != null && run.trustedKey(identity.agentId()).isEmpty()) {
@@ -88,6 +94,26 @@ public final class AgentService extends RunService {
     // The figures of a finished run stay until the next one starts.
     runners(runner -> runner.phase() == EdgeAgent.Phase.FINISHED).forEach(this::forget);
     return List.of(runner(run));
+  }
+
+  /** Naming a training run allows one run of statistics, and only before it is defined. */
+  static boolean isOnlyAttempt(
+      RunDefinition statistics,
+      String training,
+      List<RunDefinition> all,
+      Predicate<RunDefinition> endedEmpty) {
+    return all.stream().noneMatch(run -> run.id().equals(training))
+        && all.stream()
+            .filter(run -> Statistics.precedes(run, training) && !run.id().equals(statistics.id()))
+            .allMatch(endedEmpty);
+  }
+
+  /** Updates can be summed even if their round never closes. */
+  private boolean endedEmpty(RunDefinition run) {
+    RunState state = log.state(run);
+    return state.isOver()
+        && state.closedRounds() == 0
+        && log.submissions(run, run.since()).isEmpty();
   }
 
   private AgentRunner runner(RunDefinition run) {

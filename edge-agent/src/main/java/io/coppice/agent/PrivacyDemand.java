@@ -40,6 +40,21 @@ public record PrivacyDemand(Owner owner, List<String> keepers) {
     }
   }
 
+  /**
+   * Statistics have no noise, even if the training after them has.
+   *
+   * @param named the ids that the owner has given
+   * @throws RefusedException if the run has statistics, and is not among them
+   */
+  static void checkStatistics(RunDefinition run, List<String> named) {
+    if (Statistics.isOf(run) && !named.contains(run.id())) {
+      throw new RefusedException(
+          AbsenceReason.CONSENT,
+          "Run %s asks for statistics without noise; to allow that, add it to --run.",
+          run.id());
+    }
+  }
+
   /** Why the agent stays away from a run, in one sentence. */
   Optional<String> refusal(TrainingRun run) {
     Privacy privacy = run.getPrivacy();

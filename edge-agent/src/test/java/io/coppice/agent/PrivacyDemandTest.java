@@ -4,9 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.audit.Owner;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.table.Outline;
+import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.RunDraft;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;
@@ -17,6 +21,7 @@ import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -58,6 +63,47 @@ class PrivacyDemandTest {
     PrivacyDemand.checkReading(digits, ofClass.apply(1));
     assertThatThrownBy(() -> PrivacyDemand.checkReading(digits, ofClass.apply(11)))
         .hasMessageContainingAll("your class 11", "--definition " + Consent.digest(run));
+  }
+
+  private static RunDefinition statistics(String id) {
+    DataSpec spec =
+        new DataSpec(
+            Optional.of("label"),
+            List.of("ill", "well"),
+            null,
+            List.of(new Feature.Category("work", List.of("*"))),
+            null,
+            null,
+            null,
+            null,
+            null,
+            null);
+    return RunDefinition.of(
+        new RunDraft().statistics(new StatisticsQuery(spec)).complete().setRunId(id).build(), 0);
+  }
+
+  @Test
+  void statisticsMustBeNamed() {
+    List<String> named = List.of("r", "r-statistics");
+    PrivacyDemand.checkStatistics(RunDefinition.of(run, 0), List.of());
+    PrivacyDemand.checkStatistics(statistics("r-statistics"), named);
+    assertThatThrownBy(
+            () -> PrivacyDemand.checkStatistics(statistics("r-statistics"), List.of("r")))
+        .hasMessageContaining("add it to --run");
+    assertThatThrownBy(() -> PrivacyDemand.checkStatistics(statistics("r-statistics-2"), named))
+        .hasMessageContaining("add it to --run");
+  }
+
+  @Test
+  void withoutADemandARunAllowsStatisticsOnceBeforeIt() {
+    RunDefinition first = statistics("r-statistics");
+    RunDefinition second = statistics("r-statistics-2");
+    List<RunDefinition> both = List.of(first, second, statistics("other-statistics"));
+    assertThat(AgentService.isOnlyAttempt(first, "r", List.of(first), _ -> false)).isTrue();
+    assertThat(AgentService.isOnlyAttempt(second, "r", both, first::equals)).isTrue();
+    assertThat(AgentService.isOnlyAttempt(second, "r", both, _ -> false)).isFalse();
+    List<RunDefinition> late = List.of(RunDefinition.of(run, 0), first);
+    assertThat(AgentService.isOnlyAttempt(first, "r", late, _ -> true)).isFalse();
   }
 
   @Test
