@@ -354,6 +354,8 @@ public final class Questions {
             who    %s train one model together.
             what   In each round, this machine trains the model on your data. It sends the change of
                    the model, hidden under random numbers. Only the sum of all changes can be read.
+                   For a table, it sends statistics in the same way: counts of values, and the words
+                   that at least five of your people have. Their sums have no noise.
             data   Your data never leave this machine. Runs read them as shown above, and the operator
                    can learn that outline. The first run that fits it sets all classes, words and the
                    scaling. Any other reading needs another yes.
