@@ -38,7 +38,7 @@ class StatisticsTest extends CoalitionStory {
   }
 
   @Test
-  void allPartnersDecideAndNobodyIsAskedTwice() throws Exception {
+  void allPartnersDecideAndOnlyLaterReadingsNeedAYes() throws Exception {
     write(operator.file("north.csv"), HEAD, patients(0));
     operator.start("host", address).await("Ctrl-C ends it");
     operator.run("invite", "north", "east", "west");
@@ -63,8 +63,8 @@ class StatisticsTest extends CoalitionStory {
         .contains("\"work\",\"'=sailor\",50,");
 
     newStatisticsAreNoModel();
-    newFiguresNeedNoQuestion(north);
-    otherFiguresDo();
+    newFiguresNeedAYes(north);
+    soDoOtherFigures();
     epsilonMeansNoStatistics(north);
   }
 
@@ -78,7 +78,7 @@ class StatisticsTest extends CoalitionStory {
     awaitEnd("heart-2");
   }
 
-  private void newFiguresNeedNoQuestion(Machine north) throws IOException {
+  private void newFiguresNeedAYes(Machine north) throws IOException {
     List<String> more = Stream.concat(patients(0).stream(), patients(3).stream()).toList();
     write(north.file("patients.csv"), HEAD, more.subList(0, 110));
     joins.get(north).await("uses 100 of your 110 samples");
@@ -86,18 +86,23 @@ class StatisticsTest extends CoalitionStory {
 
     write(north.file("patients.csv"), HEAD, more);
     joins.get(north).await("200 samples");
-    assertThat(train("--run grown")).contains("400 rows");
-    awaitEnd("grown");
+
     assertThat(joins.values())
         .allSatisfy(
             join ->
                 assertThat(join.output())
-                    .contains("from grown-statistics; recomputed here")
+                    .contains("from heart-1-statistics; recomputed here")
                     .doesNotContain(QUESTION));
+    assertThat(train("--run grown")).contains("400 rows");
+    for (Machine.Command join : joins.values()) {
+      join.await("Run grown " + QUESTION);
+      join.answer("yes");
+    }
+    awaitEnd("grown");
   }
 
   /** The operator runs honest statistics, and then defines something else. */
-  private void otherFiguresDo() throws IOException {
+  private void soDoOtherFigures() throws IOException {
     train("--run crafted --set data.classes=[ill,well,rare]");
     for (Machine.Command join : joins.values()) {
       join.await("Run crafted " + QUESTION);

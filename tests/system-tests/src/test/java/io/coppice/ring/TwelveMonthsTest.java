@@ -181,7 +181,8 @@ class TwelveMonthsTest extends CoalitionStory {
     operator.run("invite", "south"); // an open invitation must not halt a restart
     reboot(north);
     starting.await("Run dense-1 is defined");
-    awaitEnd("dense-1");
+    // North has more rows now, so the knots differ.
+    agree("dense-1", "north-agent", "Run dense-1 reads your data in a new way", east, west);
     command("run resume tumours-5");
     awaitEnd("tumours-5");
   }
@@ -197,16 +198,17 @@ class TwelveMonthsTest extends CoalitionStory {
     start("--from last:tumours-1");
     reboot(north);
     awaitEnd("dense-2"); // only the run with south waits
-    agree("tumours-7", "what the data of south add", east, west);
+    agree("tumours-7", "north", "what the data of south add", east, west);
   }
 
   /** Some answer where {@code join} runs. North has a service, and answers in another terminal. */
-  private void agree(String run, String question, Machine... others) throws IOException {
+  private void agree(String run, String waiting, String question, Machine... others)
+      throws IOException {
     for (Machine hospital : others) {
       joins.get(hospital).await(question);
       joins.get(hospital).answer("yes");
     }
-    awaitStatus(run, "north does not take part: its owner has not answered");
+    awaitStatus(run, waiting + " does not take part: its owner has not answered");
     assertThat(command("run status", run)).contains("0 of 1 are closed");
     Command terminal = north.start("join");
     terminal.await(question);
@@ -233,7 +235,7 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(attempt("result tumours-8").err()).contains("has no model");
 
     start("--from last:tumours-1");
-    agree("tumours-9", "what the data of west add", east, south);
+    agree("tumours-9", "north", "what the data of west add", east, south);
   }
 
   private void noise() throws IOException {

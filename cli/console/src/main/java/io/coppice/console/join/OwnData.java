@@ -166,6 +166,12 @@ public final class OwnData {
     return newest;
   }
 
+  /** As {@link Readings#adopt}. It takes turns with {@link #checkReading}. */
+  synchronized void adoptReading(
+      RunDefinition run, RunDefinition statistics, Consumer<String> say) {
+    new Readings(home).adopt(run, statistics, outline, say);
+  }
+
   /** As {@link Readings#check}. Runs take turns, because only one reading can be the first. */
   synchronized void checkReading(RunDefinition run, Consumer<String> say) {
     new Readings(home).check(run, outline, say);

@@ -97,7 +97,7 @@ record Readings(PartnerHome home) {
     Stream<String> text = Stream.concat(description(run), differences.stream());
     boolean isFirst =
         counts
-            ? agreed().isEmpty() && differences.isEmpty()
+            ? agreed().isEmpty() && differences.isEmpty() && !limitsEpsilon()
             : isFirstOpen() && outline.differences(run.dataSpec(), false).isEmpty();
     if (isFirst) {
       // Before the classes. Otherwise a wrong title would let the operator try out classes for
@@ -131,30 +131,57 @@ record Readings(PartnerHome home) {
         run.id());
   }
 
-  /**
-   * Agrees to a reading that follows from statistics that the owner has agreed to. The operator has
-   * chosen nothing in it, so there is nothing to ask.
-   */
-  void recompute(RunDefinition run, Log log, Consumer<String> say) throws InterruptedException {
+  private boolean limitsEpsilon() {
+    return home.limit().filter(limit -> Double.isFinite(limit.epsilon())).isPresent();
+  }
+
+  /** The verified statistics that a run's reading follows from, if they may spare a question. */
+  Optional<RunDefinition> recompute(RunDefinition run, Log log) throws InterruptedException {
     if (Statistics.isOf(run)
         || run.definition().getModel() != null
-        || answer(file(run)).orElse(Answer.OPEN) != Answer.OPEN) {
-      return;
+        || answer(file(run)).isPresent()) {
+      return Optional.empty();
     }
     for (RunDefinition earlier : log.runs().reversed()) {
       // With other partners, the operator could have invented all sums.
       if (Statistics.precedes(earlier, run.id())
           && earlier.partners().equals(run.partners())
           && earlier.keepers().contains(home.partner())
-          && agreed().contains(file(earlier))
+          && coversAReading(earlier)
           && follows(run, earlier, log)) {
-        write(file(run), Answer.FIRST, description(run));
-        say.accept(
-            "Run %s takes its words and knots from %s; recomputed here, they are the same."
-                .formatted(run.id(), earlier.id()));
-        return;
+        return Optional.of(earlier);
       }
     }
+    return Optional.empty();
+  }
+
+  /**
+   * Agrees to a recomputed reading, once per consent and within the outline. A partner who helps
+   * the operator can steer the sums, and so choose the reading.
+   */
+  void adopt(RunDefinition run, RunDefinition statistics, Outline outline, Consumer<String> say) {
+    if (answer(file(run)).isEmpty()
+        && coversAReading(statistics)
+        && text(file(statistics)).containsAll(outline.differencesAfterStatistics(run.dataSpec()))) {
+      write(
+          file(run), Answer.FIRST, Stream.concat(description(run), Stream.of(origin(statistics))));
+      say.accept(
+          "Run %s takes its words and knots from %s; recomputed here, they are the same."
+              .formatted(run.id(), statistics.id()));
+    }
+  }
+
+  /** Statistics cover the very first reading, or one after a yes to them. */
+  private boolean coversAReading(RunDefinition statistics) {
+    Answer answer = answer(file(statistics)).orElse(Answer.OPEN);
+    String origin = origin(statistics);
+    return (answer == Answer.YES || (answer.isAgreement() && isFirstOpen()))
+        && all().keySet().stream().noneMatch(file -> text(file).contains(origin));
+  }
+
+  /** This line uses up a consent. It is in the reading's file, so a crash cannot part the two. */
+  private static String origin(RunDefinition statistics) {
+    return "follows from " + file(statistics);
   }
 
   private static boolean follows(RunDefinition run, RunDefinition statistics, Log log)
@@ -341,7 +368,8 @@ record Readings(PartnerHome home) {
     return Stream.concat(
         Stream.of(
             "statistics: how often values occur at all partners together, in groups of five people",
-            "training: may use the words and knots that follow, without another question",
+            "noise: none, so no epsilon covers these counts and frequent words",
+            "training: may take one set of words and knots from them, without another question",
             "label "
                 + counted.label().orElse("")
                 + ": "

@@ -103,7 +103,9 @@ public final class TakingPart implements AutoCloseable {
 
   private AgentData dataFor(RunDefinition run) {
     try {
-      new Readings(home).recompute(run, log, this::say);
+      new Readings(home)
+          .recompute(run, log)
+          .ifPresent(statistics -> data.adoptReading(run, statistics, this::say));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CancellationException("The agent is stopping.");

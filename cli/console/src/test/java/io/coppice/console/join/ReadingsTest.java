@@ -6,6 +6,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.random.SplitMix64;
+import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.RecordSum;
 import io.coppice.run.RefusedException;
@@ -185,6 +186,72 @@ class ReadingsTest {
       new Readings(home("a")).remember(run, true);
       assertThat(answer(data, run)).isEqualTo("joins");
     }
+  }
+
+  private RunDefinition statistics() throws IOException {
+    RunDraft draft =
+        new RunDraft().set("privacy=true").statistics(new StatisticsQuery(run(USUAL).dataSpec()));
+    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
+  }
+
+  /** A partner that has joined statistics without a question. */
+  private OwnData counted(List<String> rows) throws IOException {
+    OwnData data = partner("a", rows);
+    home("a").rememberLimit("none");
+    data.checkReading(statistics(), said::add);
+    return data;
+  }
+
+  /** The answer if another partner has steered the statistics to a reading. */
+  private String steered(OwnData data, String reading) throws IOException {
+    data.adoptReading(run(reading), statistics(), said::add);
+    return answer(data, run(reading));
+  }
+
+  private static String withMean(int mean) {
+    return USUAL.replace("mean: 50", "mean: " + mean);
+  }
+
+  @Test
+  void repeatedStatisticsCoverOneReading() throws IOException {
+    String codes = USUAL.replace("number, mean: 50, deviation: 30", "category, values: ['007']");
+    assertThat(steered(counted(rows(100, 30)), codes)).isEqualTo("joins");
+    OwnData restarted = counted(rows(100, 30));
+    assertThat(steered(restarted, USUAL)).isEqualTo("UNANSWERED");
+    assertThat(answer(restarted, run(withMean(51)))).isEqualTo("UNANSWERED");
+    assertThat(steered(restarted, codes)).isEqualTo("joins");
+  }
+
+  @Test
+  void afterTheFirstReadingOnlyAYesToStatisticsCoversAnother() throws IOException {
+    OwnData data = counted(rows(100, 30));
+    assertThat(answer(data, run(USUAL))).isEqualTo("joins");
+    assertThat(steered(data, withMean(51))).isEqualTo("UNANSWERED");
+    new Readings(home("a")).remember(statistics(), true);
+    assertThat(steered(data, withMean(51))).as("an open question").isEqualTo("UNANSWERED");
+    assertThat(steered(data, withMean(52))).isEqualTo("joins");
+    assertThat(steered(data, withMean(53))).isEqualTo("UNANSWERED");
+  }
+
+  @Test
+  void steeredStatisticsDropNoFrequentClassAndNotMostColumns() throws IOException {
+    OwnData data =
+        counted(
+            rows(100, 30).stream().map(row -> row.replaceFirst(",0,(\\w+)", ",$1,$1")).toList());
+    assertThat(steered(data, USUAL.replace("ill, well", "nobody, well"))).isEqualTo("UNANSWERED");
+    assertThat(steered(data, USUAL.replace(LAB + ", ", ""))).isEqualTo("UNANSWERED");
+    assertThat(steered(data, USUAL)).isEqualTo("joins");
+  }
+
+  @Test
+  void aLimitOrTrainingWithNoiseMakesStatisticsAQuestion() throws IOException {
+    OwnData data = partner("a", rows(100, 30));
+    assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
+    home("a").rememberLimit("none");
+    assertThat(answer(data, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
+    assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
+    assertThat(new Readings(home("a")).news(statistics()))
+        .anyMatch(line -> line.startsWith("noise: none"));
   }
 
   private static String any(List<String> choices, Random random) {

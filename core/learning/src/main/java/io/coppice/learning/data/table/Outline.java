@@ -168,10 +168,11 @@ public final class Outline {
    *     privacy, because one record can make a class frequent
    */
   public List<String> differences(DataSpec spec, boolean isStrict) {
-    return differences(spec, isStrict, true);
+    return differences(spec, isStrict, isStrict, true);
   }
 
-  private List<String> differences(DataSpec spec, boolean isStrict, boolean setsWords) {
+  private List<String> differences(
+      DataSpec spec, boolean isStrict, boolean setsClasses, boolean setsWords) {
     Notes found = new Notes();
     Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
     if (named.isPresent() && label.isPresent() && !named.equals(label)) {
@@ -179,7 +180,7 @@ public final class Outline {
     } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
       compare(named.get(), spec.target().isPresent(), found);
     }
-    if (isStrict && setsWords && spec.target().isEmpty()) {
+    if (setsClasses && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
       lacking.removeIf(new Vocabulary(spec.classes())::contains);
       found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
@@ -214,7 +215,12 @@ public final class Outline {
 
   /** The same for statistics, whose sums will tell the classes, and which columns have words. */
   public List<String> differencesOfStatistics(DataSpec spec) {
-    return differences(spec, true, false);
+    return differences(spec, true, false, false);
+  }
+
+  /** The same after statistics. They may find that numbers are words, such as postal codes. */
+  public List<String> differencesAfterStatistics(DataSpec spec) {
+    return differences(spec, true, true, false);
   }
 
   private Optional<Column> find(String name) {
