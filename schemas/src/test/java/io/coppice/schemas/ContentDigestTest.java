@@ -251,6 +251,7 @@ class ContentDigestTest {
                 case DOUBLE -> 0.5;
                 case INT -> 1;
                 case LONG -> 1L;
+                case STRING -> "";
                 default -> RandomRecords.of(type(other), 1);
               });
         } else {
