@@ -56,8 +56,11 @@ public record Personalisation(
   /** Fewer held-out samples cannot show that the adapted model is better. */
   private static final int LEAST_HELD_OUT = 20;
 
-  /** Of the common model's loss. The best of several trials gains less than this by chance. */
-  private static final double LEAST_GAIN = 0.01;
+  /**
+   * On n samples, the best of several trials lowers the loss by up to this share / sqrt(n), by
+   * chance.
+   */
+  private static final double CHANCE = 0.5;
 
   /** Of the run's learning rate. Larger steps forget what the others have taught. */
   private static final double GENTLE = 0.2;
@@ -96,9 +99,10 @@ public record Personalisation(
     SoloTrainer solo = alone(run, initial, pause);
     Trial adaptation = adapting.search(parts.train(), parts.test(), run.learningRate(0) * GENTLE);
     Trial baseline = solo.search(parts.train(), parts.test(), run.learningRate(0));
+    double luck = CHANCE / Math.sqrt(parts.test().size());
     boolean adapts =
         parts.test().size() >= LEAST_HELD_OUT
-            && adaptation.loss() < (1 - LEAST_GAIN) * adapting.loss(together, parts.test());
+            && adaptation.loss() < (1 - luck) * adapting.loss(together, parts.test());
     float[] onAll = adapting.finish(adaptation, all);
 
     Dataset tested = test.map(run::fit).orElse(parts.test());
