@@ -57,8 +57,8 @@ public record Personalisation(
   private static final int LEAST_HELD_OUT = 20;
 
   /**
-   * On n samples, the best of several trials lowers the loss by up to this share / sqrt(n), by
-   * chance.
+   * On n independent samples, the best of several trials lowers the loss by up to this share /
+   * sqrt(n), by chance.
    */
   private static final double CHANCE = 0.5;
 
@@ -99,7 +99,7 @@ public record Personalisation(
     SoloTrainer solo = alone(run, initial, pause);
     Trial adaptation = adapting.search(parts.train(), parts.test(), run.learningRate(0) * GENTLE);
     Trial baseline = solo.search(parts.train(), parts.test(), run.learningRate(0));
-    double luck = CHANCE / Math.sqrt(parts.test().size());
+    double luck = CHANCE / Math.sqrt(parts.test().groups().length);
     boolean adapts =
         parts.test().size() >= LEAST_HELD_OUT
             && adaptation.loss() < (1 - luck) * adapting.loss(together, parts.test());
