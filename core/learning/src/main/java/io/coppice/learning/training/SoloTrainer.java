@@ -93,8 +93,8 @@ public final class SoloTrainer {
     return best;
   }
 
-  /** Takes smaller steps if these diverge. */
-  private Trial trial(Plan plan, Dataset train, Dataset heldOut) {
+  /** One training. It takes smaller steps if those of the plan diverge. */
+  public Trial trial(Plan plan, Dataset train, Dataset heldOut) {
     float[] model = train(plan, train);
     double found = loss(model, heldOut);
     return Double.isFinite(found) || plan.rate() < 1e-4

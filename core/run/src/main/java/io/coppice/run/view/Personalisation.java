@@ -99,10 +99,18 @@ public record Personalisation(
     SoloTrainer solo = alone(run, initial, pause);
     Trial adaptation = adapting.search(parts.train(), parts.test(), run.learningRate(0) * GENTLE);
     Trial baseline = solo.search(parts.train(), parts.test(), run.learningRate(0));
+    double commonLoss = adapting.loss(together, parts.test());
+    // The common model knows the held-out samples, so forgetting them makes long trials look bad.
+    // If it loses to the partner alone even so, the partner's own search tells the length.
+    if (baseline.loss() < commonLoss && baseline.plan().steps() > adaptation.plan().steps()) {
+      SoloTrainer.Plan longer =
+          new SoloTrainer.Plan(baseline.plan().steps(), adaptation.plan().rate());
+      Trial thorough = adapting.trial(longer, parts.train(), parts.test());
+      adaptation = thorough.loss() < commonLoss ? thorough : adaptation;
+    }
     double luck = CHANCE / Math.sqrt(parts.test().groups().length);
     boolean adapts =
-        parts.test().size() >= LEAST_HELD_OUT
-            && adaptation.loss() < (1 - luck) * adapting.loss(together, parts.test());
+        parts.test().size() >= LEAST_HELD_OUT && adaptation.loss() < (1 - luck) * commonLoss;
     float[] onAll = adapting.finish(adaptation, all);
 
     Dataset tested = test.map(run::fit).orElse(parts.test());
