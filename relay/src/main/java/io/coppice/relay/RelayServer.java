@@ -71,7 +71,7 @@ import org.slf4j.LoggerFactory;
  *  POST /v1/writes/{id}?parts=3                     the last part; commits
  *       both may add run=a&round=7                  410 once that round takes no more updates
  *
- *  All but records, indexes, values and parts is text. Other statuses than 200 come with a sentence.
+ *  All but records, indexes, values and parts is text. Any status but 200 comes with a sentence.
  */
 public final class RelayServer implements Service {
 
