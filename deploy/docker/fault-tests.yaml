@@ -1,4 +1,5 @@
-# The run that deploy/docker/fault-tests starts for every fault. Rounds take a fifth of a second, so 200 of them last longer than any fault.
+# The run that deploy/docker/fault-tests starts for every fault.
+# Rounds take a fifth of a second, so 200 of them last longer than any fault.
 rounds: 200
 privacy: false
 model: {network: lenet5, input: [1, 28, 28], classes: 10}

@@ -1,7 +1,9 @@
-# Combines deploy/docker/three-brokers.yml and deploy/docker/secure.yml: secures the listeners of the second and third broker. Use it as the last file:
+# Combines deploy/docker/three-brokers.yml and deploy/docker/secure.yml:
+# secures the listeners of the second and third broker. Use it as the last file:
 #
 #   deploy/docker/make-secrets
-#   docker compose -f docker-compose.yml -f deploy/docker/three-brokers.yml -f deploy/docker/secure.yml -f deploy/docker/secure-three-brokers.yml up
+#   docker compose -f docker-compose.yml -f deploy/docker/three-brokers.yml \
+#     -f deploy/docker/secure.yml -f deploy/docker/secure-three-brokers.yml up
 
 x-secured: &secured
   KAFKA_LISTENERS: CLIENTS://:19092,HOST://:9092,BROKER://:19093,CONTROLLER://:9093
