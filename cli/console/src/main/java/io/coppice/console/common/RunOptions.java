@@ -92,7 +92,7 @@ public final class RunOptions implements IModelTransformer {
         (option, key) -> {
           if (given.hasMatchedOption(option)) {
             String text = given.matchedOptionValue(option, "");
-            boolean isFile = option.equals("--model") && text.matches(".*\\.(onnx|npz)");
+            boolean isFile = option.equals("--model") && text.matches(".*\\.(onnx|npz|tflite)");
             draft.option(option, isFile ? "model.file" : key, text);
           }
         });

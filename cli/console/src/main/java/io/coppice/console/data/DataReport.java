@@ -11,6 +11,7 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.ImageFormat;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.settings.Consent;
@@ -42,11 +43,14 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
     DataSpec spec = data.spec();
-    boolean needsMlp = data.height() > 1 && !DataDefaults.fitsLenet(data);
     RunDraft draft = new RunDraft();
+    boolean arePhotos = DataDefaults.takesMobileNet(data, draft);
+    boolean needsMlp = !arePhotos && data.height() > 1 && !DataDefaults.fitsLenet(data);
+    if (needsMlp || arePhotos) { // a check downloads nothing
+      draft.set("model.network=mlp");
+    }
     label.ifPresent(column -> draft.option("--label", "data.label", column));
-    List<String> notes =
-        LocalData.rehearse(path, parts, needsMlp ? draft.orElse("model.network", "mlp") : draft);
+    List<String> notes = LocalData.rehearse(path, parts, draft);
     out.printf(
         "%s: %s samples for training and %s for tests%s%n",
         path,
@@ -54,6 +58,11 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
         count(parts.test().size()),
         spec.target().isPresent() ? "" : ", in " + spec.classes().size() + " classes");
     notes.forEach(out::println);
+    if (arePhotos) {
+      out.printf(
+          "These are photos: a run gives them to the pretrained %s, as %s values.%n",
+          MobileNet.NAME, MobileNet.USUAL_INPUT);
+    }
     Stream<Dataset> own = parts.isHeldOut() ? Stream.of(data, parts.test()) : Stream.of(data);
     printIfFew(
         own.flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::person))
@@ -188,7 +197,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     }
     err.flush();
     Map<String, Object> definition = new LinkedHashMap<>();
-    if (data.areResizable()) {
+    if (DataDefaults.takesMobileNet(data, new RunDraft())) {
+      definition.put("model", Map.of("network", MobileNet.NAME));
+      spec = spec.unscaled();
+    } else if (data.areResizable()) {
       ImageFormat.Colours colours =
           data.channels() == 1 ? ImageFormat.Colours.GREY : ImageFormat.Colours.RGB;
       spec = spec.with(new ImageFormat(List.of(data.height(), data.width()), colours, null));

@@ -134,6 +134,7 @@ final class RunStartCommand extends Subcommand {
     if (coalition.isPresent()) {
       CoalitionDefaults.fitDeadline(draft, run);
     }
+    draft.aboutNetwork().ifPresent(notes::add);
     notes.forEach(out::println);
     DataDefaults.explain(choices, draft, out);
     if (RunDefinition.hasDifferentialPrivacy(run)) {
@@ -227,7 +228,7 @@ final class RunStartCommand extends Subcommand {
     RunDraft suited = DataDefaults.of(draft, own, proposed);
     if (DataDefaults.exist(own, samples)) {
       choices =
-          DataDefaults.training(own, samples, ofAgent).stream()
+          DataDefaults.training(draft, own, samples, ofAgent).stream()
               .filter(choice -> DataDefaults.isOpen(choice, draft))
               .toList();
       for (Choice choice : choices) {

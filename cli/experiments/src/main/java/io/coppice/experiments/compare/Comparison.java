@@ -193,7 +193,8 @@ public final class Comparison {
     TrainingRun.Builder run =
         complete(policy, needsSource(policy) ? source(log) : UNKNOWN, Optional.of(options.out));
     RunDefinition defined =
-        federation.define(options.draft, run.setRunId(runId(policy)), "The log holds", "--out");
+        federation.define(
+            data.suit(options.draft), run.setRunId(runId(policy)), "The log holds", "--out");
     try (RunView view = new RunView(log, defined).readHistory()) {
       List<AgentData> shares = data.share(defined.definition());
       if (!view.isComplete()) {

@@ -119,7 +119,7 @@ public record Demo(
       count(statistics.get(), id, data, shares, federation);
     }
     RunDefinition defined =
-        federation.define(given, run.setRunId(id), directory + " holds", "--dir");
+        federation.define(data.suit(given), run.setRunId(id), directory + " holds", "--dir");
     say(
         "%s run %s: %s with %s parameters, %d agents; %s",
         existing.isPresent() ? "Resuming" : "Starting",

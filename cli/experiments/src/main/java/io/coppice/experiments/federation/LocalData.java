@@ -169,6 +169,7 @@ public final class LocalData {
     this.notes =
         Stream.concat(parts.notes().stream(), proposal.notes().stream())
             .collect(Collectors.toCollection(ArrayList::new));
+    suit(draft).aboutNetwork().ifPresent(notes::add);
   }
 
   private static int samples(Datasets.Parts parts) {
@@ -182,7 +183,8 @@ public final class LocalData {
     String expected = draft.text(agents.key()).orElse(agents.value());
     int count = expected.matches("[1-9]\\d{0,8}") ? Integer.parseInt(expected) : 1;
     return Stream.concat(
-            Stream.of(agents), DataDefaults.training(train, rows, train.size() / count).stream())
+            Stream.of(agents),
+            DataDefaults.training(draft, train, rows, train.size() / count).stream())
         .toList();
   }
 

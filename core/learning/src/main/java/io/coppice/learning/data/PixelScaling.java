@@ -15,6 +15,10 @@ public record PixelScaling(List<Double> means, List<Double> deviations) {
   public static final PixelScaling CIFAR10 =
       new PixelScaling(List.of(0.4914, 0.4822, 0.4465), List.of(0.2023, 0.1994, 0.2010));
 
+  /** Mean and deviation of ImageNet. The pretrained networks of torchvision expect them. */
+  public static final PixelScaling IMAGENET =
+      new PixelScaling(List.of(0.485, 0.456, 0.406), List.of(0.229, 0.224, 0.225));
+
   /** Inverts FEMNIST: ink becomes 1 on a background of 0, as in MNIST. */
   public static final PixelScaling FEMNIST = new PixelScaling(List.of(1.0), List.of(-1.0));
 

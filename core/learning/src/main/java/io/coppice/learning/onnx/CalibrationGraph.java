@@ -77,14 +77,7 @@ public final class CalibrationGraph {
   }
 
   private String node(String type, String... inputs) {
-    String name = PREFIX + type + graph.getNodeCount();
-    graph
-        .addNodeBuilder()
-        .setOpType(type)
-        .setName(name)
-        .addAllInput(List.of(inputs))
-        .addOutput(name);
-    return name;
+    return Protos.node(graph, type, PREFIX + type + graph.getNodeCount(), inputs).getOutput(0);
   }
 
   private NodeProto.Builder last() {

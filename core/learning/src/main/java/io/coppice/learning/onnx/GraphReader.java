@@ -97,13 +97,15 @@ final class GraphReader {
    * What a graph computes.
    *
    * @param softmax the type of the last operator if that is Softmax or LogSoftmax; otherwise empty
+   * @param variables the names of the values that depend on the input
    */
   record Result(
       Value input,
       Value output,
       String softmax,
       Map<String, Map<Role, Tensor.Origin>> origins,
-      Map<String, Reshaped> reshapes) {}
+      Map<String, Reshaped> reshapes,
+      Set<String> variables) {}
 
   /**
    * Reads a graph.
@@ -121,7 +123,8 @@ final class GraphReader {
         output,
         reader.softmaxes.getOrDefault(output, ""),
         reader.origins,
-        reader.reshapes);
+        reader.reshapes,
+        reader.values.keySet());
   }
 
   /** The operators that are read, at least on constants. */

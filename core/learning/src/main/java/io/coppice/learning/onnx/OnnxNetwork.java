@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 
 /** A classifier from an ONNX file, as layers. */
@@ -35,6 +36,9 @@ public final class OnnxNetwork {
 
   /** Metadata with the {@link Loss} that a model was trained with. */
   public static final String LOSS = "coppice.loss";
+
+  /** Metadata that credits pretrained weights. All models that are made from a file keep it. */
+  public static final String SOURCE = "coppice.source";
 
   /** Images with their channels last, as Keras has them. */
   private static final LayerSpec CHANNELS_FIRST = new LayerSpec.Transpose(2, 0, 1);
@@ -74,10 +78,19 @@ public final class OnnxNetwork {
 
   /** Reads a file whose network may also predict a number. */
   public static OnnxNetwork readTrained(Path file) {
+    return reading(
+        file,
+        (model, name) -> {
+          OnnxNetwork network = new OnnxNetwork(model, name);
+          network.parameters(); // refuses broken ones while the file's name is at hand
+          return network;
+        });
+  }
+
+  /** Gives a reader the file's model and name, and names the file in its errors. */
+  static <T> T reading(Path file, BiFunction<ModelProto, String, T> reader) {
     try {
-      OnnxNetwork network = new OnnxNetwork(OnnxSource.read(file), name(file));
-      network.parameters(); // refuses broken ones while the file's name is at hand
-      return network;
+      return reader.apply(OnnxSource.read(file), name(file));
     } catch (DataFormatException e) {
       throw e;
     } catch (IllegalArgumentException e) {
@@ -166,7 +179,7 @@ public final class OnnxNetwork {
     origins = origins(stack, result.origins());
     Set<String> weights =
         origins.stream().map(Tensor.Origin::initializer).collect(Collectors.toSet());
-    stored = StoredGraph.of(name, graph, model.getIrVersion(), result, weights);
+    stored = StoredGraph.of(name, graph, model, result, weights);
     reshapes = result.reshapes();
   }
 

@@ -4,6 +4,8 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.AttributeProto.AttributeType;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.learning.onnx.proto.TensorShapeProto;
@@ -69,6 +71,22 @@ public final class Protos {
         // Safe: nothing else has the buffer.
         .setRawData(UnsafeByteOperations.unsafeWrap(Encoding.FLOAT32.encode(values, offset, size)))
         .build();
+  }
+
+  /** A constant of float32. */
+  static TensorProto tensor(String name, List<Integer> shape, float[] values) {
+    return tensor(name, shape, values, 0, values.length);
+  }
+
+  /** Appends a node that is named after its output. */
+  static NodeProto.Builder node(
+      GraphProto.Builder graph, String type, String output, String... inputs) {
+    return graph
+        .addNodeBuilder()
+        .setOpType(type)
+        .setName(output)
+        .addAllInput(List.of(inputs))
+        .addOutput(output);
   }
 
   /** A constant vector of whole numbers. */

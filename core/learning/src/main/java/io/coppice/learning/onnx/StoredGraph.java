@@ -32,12 +32,12 @@ final class StoredGraph {
    * The graph without its weights.
    *
    * @param name of the network
-   * @param format version of the format that the file has
+   * @param file gives the version of the format, and the source of the weights
    * @param read what was read from it
    * @param weights names of the tensors that are trained
    */
   static ModelProto of(
-      String name, Graph graph, long format, GraphReader.Result read, Set<String> weights) {
+      String name, Graph graph, ModelProto file, GraphReader.Result read, Set<String> weights) {
     Map<String, GraphReader.Reshaped> reshapes = read.reshapes();
     List<Node> nodes = new ArrayList<>();
     Map<String, TensorProto> tensors = new LinkedHashMap<>(graph.constants());
@@ -66,7 +66,11 @@ final class StoredGraph {
         .map(tensor -> weights.contains(tensor.getName()) ? withoutData(tensor) : tensor)
         .forEach(proto::addInitializer);
     return ModelProto.newBuilder()
-        .setIrVersion(Math.max(format, LEAST_FORMAT))
+        .setIrVersion(Math.max(file.getIrVersion(), LEAST_FORMAT))
+        .addAllMetadataProps(
+            file.getMetadataPropsList().stream()
+                .filter(entry -> entry.getKey().equals(OnnxNetwork.SOURCE))
+                .toList())
         .addOpsetImport(OperatorSetIdProto.newBuilder().setVersion(graph.operatorSet()))
         .setGraph(proto)
         .build();

@@ -5,8 +5,12 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.Algorithm;
@@ -35,6 +39,10 @@ public final class DataDefaults {
   private static final int LEAST_PUBLISHED = 20;
   private static final String DECAY = "training.weight-decay";
   private static final String FILE = "model.file";
+  private static final String NETWORK = "model.network";
+
+  /** The longer side of a photo has at least so many pixels. Digits and icons have fewer. */
+  private static final int PHOTO = 48;
 
   /** What happens instead of federated statistics. */
   public static final String WITHOUT_STATISTICS =
@@ -50,36 +58,87 @@ public final class DataDefaults {
    * @throws UserError if the data does not fit the draft's model
    */
   public static RunDraft of(RunDraft draft, Dataset data, DataSpec proposed) {
-    DataSpec spec = preparation(draft).orElseGet(() -> inputs(proposed, data, draft));
+    DataSpec spec =
+        preparation(draft)
+            .map(own -> withClasses(own, proposed, draft))
+            .orElseGet(() -> inputs(proposed, data, draft));
     DataSpec described = described(spec, data, draft);
     int classes = described.outputs() == 0 ? spec.outputs() : described.outputs();
     int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
     Shape input = new Shape(channels, data.height(), data.width());
-    draft
-        .text(FILE)
-        .ifPresent(file -> checkFits(input, classes, spec.areNumbered(), Path.of(file)));
     RunDraft suited = draft.preparing(withAllowedShares(described, draft));
+    RunDraft counted =
+        described.outputs() == 0 ? suited.orElse("model.classes", String.valueOf(classes)) : suited;
+    if (takesMobileNet(data, draft)) {
+      if (!data.areResizable()) {
+        throw UserError.badInput(
+            "%s needs image files, or an array of uint8 images; choose another --model for this data.",
+            MobileNet.NAME);
+      }
+      return counted.orElse(NETWORK, MobileNet.NAME);
+    }
+    if (counted.hasNewHead() && input.isLike(layers(draft).orElseThrow().input())) {
+      boolean isScalingUnknown =
+          preparation(draft).isEmpty() && !scalesInput(draft) && data.samples().areImages();
+      return isScalingUnknown && channels == 3
+          ? counted.preparing(withAllowedShares(described, draft).scaledBy(PixelScaling.IMAGENET))
+          : counted;
+    }
     if (draft.text(FILE).isPresent()) { // the file defines the input
+      checkFits(input, classes, spec.areNumbered(), Path.of(draft.text(FILE).get()));
       return suited;
     }
-    if (spec.columns().isEmpty() || data.width() > 1) {
-      suited =
-          suited.orElse("model.input", List.of(channels, data.height(), data.width()).toString());
+    return spec.columns().isEmpty() || data.width() > 1
+        ? counted.orElse("model.input", List.of(channels, data.height(), data.width()).toString())
+        : counted;
+  }
+
+  /** An exported model for images gets the data's classes if it lacks one of them. */
+  private static DataSpec withClasses(DataSpec own, DataSpec proposed, RunDraft draft) {
+    return Pretrained.file(draft).isEmpty()
+            || own.target().isPresent()
+            || own.classes().containsAll(proposed.classes())
+        ? own
+        : own.with(proposed.classes(), proposed.shares());
+  }
+
+  /**
+   * Whether the network is MobileNet. It is the default for photos, unless settings contradict it.
+   *
+   * @param data as it was read, or {@link #shaped}
+   */
+  public static boolean takesMobileNet(Dataset data, RunDraft draft) {
+    if (Stream.of(FILE, NETWORK, "data.means").anyMatch(key -> draft.text(key).isPresent())) {
+      return Pretrained.isMobileNet(draft);
     }
-    return described.outputs() == 0
-        ? suited.orElse("model.classes", String.valueOf(classes))
-        : suited;
+    Optional<Shape> wanted = input(draft);
+    Shape size = wanted.orElse(new Shape(3, data.height(), data.width()));
+    return data.areResizable()
+        && Math.max(size.height(), size.width()) >= PHOTO
+        && wanted.map(MobileNet::takes).orElse(true)
+        && data.target().or(() -> draft.data("target").target()).isEmpty()
+        && !draft.hasDifferentialPrivacy()
+        && trainsNetwork(draft);
+  }
+
+  private static boolean trainsNetwork(RunDraft draft) {
+    return draft
+        .text(Settings.ALGORITHM)
+        .flatMap(Algorithm::find)
+        .map(Algorithm::trainsNetwork)
+        .orElse(true);
   }
 
   /** Whether the user has chosen a network that takes one input for each number. */
   private static boolean hasOtherNetwork(RunDraft draft) {
-    return draft.text(FILE).isPresent()
-        || !draft.text("model.network").orElse("tabular").equals("tabular");
+    return draft.text(FILE).isPresent() || !draft.text(NETWORK).orElse("tabular").equals("tabular");
   }
 
   /** Windows get no ramps, because they would multiply them. */
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
-    if (scalesInput(draft)) {
+    // A network from a file may be trained already, so it gets pixels as they are.
+    boolean takesPixels = data.areResizable() && draft.text(FILE).isPresent();
+    if (takesPixels || takesMobileNet(data, draft) || scalesInput(draft)) {
       return proposed.unscaled();
     }
     return hasOtherNetwork(draft) || data.width() > 1 ? proposed.withoutRamps() : proposed;
@@ -130,11 +189,7 @@ public final class DataDefaults {
       RunDraft draft, Dataset data, DataSpec proposed, Consumer<String> notes) {
     if (proposed.columns().isEmpty()
         || draft.text(FILE).or(() -> draft.text("data.columns")).isPresent()
-        || draft
-            .text(Settings.ALGORITHM)
-            .flatMap(Algorithm::find)
-            .filter(one -> !one.trainsNetwork())
-            .isPresent()) {
+        || !trainsNetwork(draft)) {
       return Optional.empty();
     }
     StatisticsQuery query =
@@ -166,7 +221,7 @@ public final class DataDefaults {
   }
 
   /** A model that was exported from a run knows its columns and classes. */
-  private static Optional<DataSpec> preparation(RunDraft draft) {
+  static Optional<DataSpec> preparation(RunDraft draft) {
     try {
       return onnxFile(draft).flatMap(OnnxNetwork::preparation);
     } catch (IllegalArgumentException e) {
@@ -204,14 +259,17 @@ public final class DataDefaults {
         "--data",
         () ->
             input(draft)
+                .or(
+                    () ->
+                        Optional.of(MobileNet.USUAL_INPUT).filter(_ -> takesMobileNet(data, draft)))
                 .map(input -> data.shaped(input, draft.data("pictures").imageFit()))
                 .orElse(data));
   }
 
   /** What the draft's network takes; empty if the data decides it. */
-  private static Optional<Shape> input(RunDraft draft) {
-    return onnxFile(draft)
-        .map(file -> network(file).stack().input())
+  static Optional<Shape> input(RunDraft draft) {
+    return layers(draft)
+        .map(LayerStack::input)
         .or(
             () ->
                 draft
@@ -237,10 +295,23 @@ public final class DataDefaults {
 
   /** Whether the draft's network scales its input itself, as pipelines of scikit-learn do. */
   private static boolean scalesInput(RunDraft draft) {
-    return onnxFile(draft).filter(file -> network(file).stack().scalesInput()).isPresent();
+    return layers(draft).filter(stack -> stack.scalesInput() || scalesPixels(stack)).isPresent();
   }
 
-  private static Optional<Path> onnxFile(RunDraft draft) {
+  /** The same factor for all channels is read as an activation. */
+  private static boolean scalesPixels(LayerStack stack) {
+    return stack.input().height() > 1 && stack.layers().getFirst() instanceof LayerSpec.Activation;
+  }
+
+  /** The layers of the user's file, to ask about its input. It may lack a head. */
+  private static Optional<LayerStack> layers(RunDraft draft) {
+    return Pretrained.file(draft)
+        .map(own -> UserError.reading("--model", () -> own.withHead(2).architecture()))
+        .or(() -> onnxFile(draft).map(DataDefaults::network))
+        .map(Architecture::stack);
+  }
+
+  static Optional<Path> onnxFile(RunDraft draft) {
     return draft.text(FILE).filter(file -> file.matches("(?i).*\\.onnx")).map(Path::of);
   }
 
@@ -279,7 +350,7 @@ public final class DataDefaults {
    * @param rows of all agents
    * @param ofAgent rows of each agent
    */
-  public static List<Choice> training(Dataset data, int rows, int ofAgent) {
+  public static List<Choice> training(RunDraft draft, Dataset data, int rows, int ofAgent) {
     int batch =
         ofAgent < 100
             ? Math.clamp(data.size(), 1, 10)
@@ -290,7 +361,9 @@ public final class DataDefaults {
     String size = String.format("%,d samples per agent", ofAgent);
     List<Choice> choices =
         List.of(
-            network(data),
+            takesMobileNet(data, draft)
+                ? new Choice(NETWORK, MobileNet.NAME, "these are photos")
+                : network(data),
             new Choice("training.batch", String.valueOf(batch), size),
             new Choice("training.local-steps", String.valueOf(steps), size),
             rounds(data, rows),
@@ -324,11 +397,11 @@ public final class DataDefaults {
 
   private static Choice network(Dataset data) {
     if (data.height() == 1) {
-      return new Choice("model.network", areRows(data) ? "tabular" : "mlp", "it is a table");
+      return new Choice(NETWORK, areRows(data) ? "tabular" : "mlp", "it is a table");
     }
     return fitsLenet(data)
-        ? new Choice("model.network", "lenet5", "these are images")
-        : new Choice("model.network", "mlp", "the images are too small for others");
+        ? new Choice(NETWORK, "lenet5", "these are images")
+        : new Choice(NETWORK, "mlp", "the images are too small for others");
   }
 
   /** Whether images are large enough for the usual network. */

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
@@ -91,6 +92,9 @@ public final class RunDraft {
   /** Whether the run continues an earlier one, with the same classes. */
   private boolean keepsTask;
 
+  /** Files that were read. Copies share them, because large networks take time. */
+  private Map<Path, Backbone> backbones = new HashMap<>();
+
   public RunDraft() {}
 
   private RunDraft(RunDraft other) {
@@ -100,6 +104,7 @@ public final class RunDraft {
     problems.addAll(other.problems);
     proposed = other.proposed;
     keepsTask = other.keepsTask;
+    backbones = other.backbones;
   }
 
   /**
@@ -205,6 +210,11 @@ public final class RunDraft {
     }
   }
 
+  /** How the run prepares its data; nothing if that is wrong. */
+  DataSpec data() {
+    return readData(new ArrayList<>());
+  }
+
   /** Adds what the user gives for one part of the group data. */
   private ObjectNode with(String part, ObjectNode data) {
     given.forEach(
@@ -286,6 +296,33 @@ public final class RunDraft {
     return Optional.ofNullable(given.get(key)).map(Given::text);
   }
 
+  /** The text that the user gave, or else the one from {@link #orElse}. */
+  Optional<String> chosen(String key) {
+    return text(key).or(() -> Optional.ofNullable(defaults.get(key)));
+  }
+
+  /** Whether the network comes from an earlier run. */
+  boolean continues() {
+    return inherited.containsKey(FILE);
+  }
+
+  Backbone backbone(Path file) {
+    return backbones.computeIfAbsent(file, Backbone::read);
+  }
+
+  /**
+   * Whether Coppice puts a new head on a pretrained network. That depends on the data, so ask the
+   * result of {@link DataDefaults#of}. Downloads nothing.
+   */
+  public boolean hasNewHead() {
+    return Pretrained.isMobileNet(this) || Pretrained.unfitFile(this).isPresent();
+  }
+
+  /** What a person should know about a {@linkplain #hasNewHead new head}, in sentences. */
+  public Optional<String> aboutNetwork() {
+    return Pretrained.note(this);
+  }
+
   /** The run id that the user gave. */
   public Optional<String> runId() {
     return text(RUN);
@@ -344,8 +381,11 @@ public final class RunDraft {
    * one of Coppice's own networks.
    */
   public IntFunction<List<CheckpointShard>> weights(TrainingRun run) {
-    return text(FILE)
-        .map(file -> ModelFile.parameters(Path.of(file)))
+    Optional<float[]> initial =
+        hasNewHead()
+            ? Optional.of(ModelFile.parameters(Pretrained.network(this)))
+            : text(FILE).map(file -> ModelFile.parameters(Path.of(file)));
+    return initial
         .<IntFunction<List<CheckpointShard>>>map(
             parameters ->
                 partitions -> InitialModel.toLog(RunDefinition.of(run, 0), parameters, partitions))
@@ -366,8 +406,7 @@ public final class RunDraft {
     DataSpec data = readData(found);
     // Columns that were written by hand, or by an earlier version, have no ramps.
     boolean wantsRamps =
-        given.containsKey("data.columns")
-            && "tabular".equals(text("model.network").orElse(defaults.get("model.network")));
+        given.containsKey("data.columns") && "tabular".equals(chosen("model.network").orElse(""));
     run.setData(LogData.write(wantsRamps ? data.bounded() : data));
     Map<String, String> chosen = new HashMap<>(defaults);
     algorithmChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));
@@ -375,6 +414,14 @@ public final class RunDraft {
     Set<String> read = new HashSet<>();
     for (Setting setting : Settings.ALL) {
       if (setting.key().startsWith(DATA)) {
+        continue;
+      }
+      if (setting.key().equals(FILE) && hasNewHead()) {
+        if (!found.isEmpty()) {
+          break; // nothing is downloaded for a draft with mistakes
+        }
+        run.setModel(UserError.reading("--model", () -> ModelFile.toLog(Pretrained.network(this))));
+        read.add(FILE);
         continue;
       }
       Given value = given.get(setting.key());

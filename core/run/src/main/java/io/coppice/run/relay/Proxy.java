@@ -22,6 +22,11 @@ record Proxy(String host, int port, Optional<String> credentials) {
 
   private static final int USUAL_PORT = 3128;
 
+  /** Otherwise Java sends no password to a proxy in front of HTTPS. It reads this only once. */
+  static void allowPasswords() {
+    System.setProperty("jdk.http.auth.tunneling.disabledSchemes", "");
+  }
+
   /**
    * The proxy for a host.
    *

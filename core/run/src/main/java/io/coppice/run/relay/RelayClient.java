@@ -56,8 +56,7 @@ public final class RelayClient {
   private static final int MOST_LOGINS = 5;
 
   static {
-    // Otherwise Java sends no password to a proxy in front of HTTPS. It reads this only once.
-    System.setProperty("jdk.http.auth.tunneling.disabledSchemes", "");
+    Proxy.allowPasswords();
   }
 
   /**

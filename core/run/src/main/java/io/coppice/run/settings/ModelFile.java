@@ -37,12 +37,16 @@ public final class ModelFile {
       WeightsFile weights = WeightsFile.read(file);
       return ImportedNetwork.toLog(weights.layout(), weights.parameters());
     }
-    OnnxNetwork network = OnnxNetwork.read(file);
+    return toLog(OnnxNetwork.read(file));
+  }
+
+  /** A network with its weights, for a definition. */
+  public static ModelDefinition toLog(OnnxNetwork network) {
     return ImportedNetwork.toLog(network, parameters(network));
   }
 
-  /** If pruning has made units useless, nothing makes or reads them any more. */
-  private static float[] parameters(OnnxNetwork network) {
+  /** The initial weights, in layout order. Units that pruning has made useless are cut. */
+  public static float[] parameters(OnnxNetwork network) {
     LayerStack stack = network.stack();
     float[] parameters = network.parameters();
     CompactModel.useful(stack, Mask.ofNonZero(stack.layout(), parameters), parameters);

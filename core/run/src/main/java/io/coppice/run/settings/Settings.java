@@ -8,6 +8,7 @@ import static io.coppice.run.settings.Kind.number;
 import static io.coppice.run.settings.Kind.whole;
 
 import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
@@ -95,7 +96,7 @@ public final class Settings {
           Setting.of(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; tabular for tables with ramps, mlp for others",
+                  "lenet5; mobilenet for photos in --data, tabular for tables with ramps, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
@@ -533,7 +534,7 @@ public final class Settings {
   /** Imported networks have other names. */
   private static Kind networks() {
     return new Kind(
-        "one of " + String.join(", ", Architecture.networks()),
+        "one of " + String.join(", ", Architecture.networks()) + ", " + MobileNet.NAME,
         (text, run) -> !choosesNetwork(run) || Architecture.networks().contains(text) ? text : null,
         name -> !((String) name).isBlank(),
         String::valueOf);

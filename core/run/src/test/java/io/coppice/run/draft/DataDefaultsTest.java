@@ -48,7 +48,7 @@ class DataDefaultsTest {
       int rows, int ofAgent, String agents, String batch, String steps, String rounds, String decay)
       throws IOException {
     assertThat(DataDefaults.agents(rows, rows).value()).isEqualTo(agents);
-    assertThat(DataDefaults.training(table(10), rows, ofAgent))
+    assertThat(DataDefaults.training(new RunDraft(), table(10), rows, ofAgent))
         .extracting(Choice::value)
         .containsExactly("tabular", batch, steps, rounds, "false", decay);
   }

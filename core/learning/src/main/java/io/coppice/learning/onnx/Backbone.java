@@ -1,0 +1,163 @@
+package io.coppice.learning.onnx;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.onnx.proto.TensorProto.DataType;
+import io.coppice.learning.random.SplitMix64;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * A pretrained network that gets a new head: one fully connected layer with an output per class.
+ * The network may have a head of its own, or end in features or feature maps.
+ */
+public final class Backbone {
+
+  private static final Set<String> ENDINGS = Set.of("Softmax", "LogSoftmax", "Sigmoid");
+  private static final Set<String> MOVES =
+      Set.of(
+          "Flatten", "Reshape", "Squeeze", "Unsqueeze", "Transpose", "Identity", "Dropout", "Cast");
+  private static final Set<String> POOLS = Set.of("GlobalAveragePool", "AveragePool", "ReduceMean");
+  private static final Set<String> PRODUCTS = Set.of("Gemm", "MatMul", "Conv");
+  private static final Set<Integer> IMAGENET_CLASSES = Set.of(1000, 1001);
+
+  /** The size of a new head's weights. A weight of 0 would count as pruned. */
+  private static final float SMALL = 0x1p-10f;
+
+  private final ModelProto file;
+  private final String name;
+  private final Graph graph;
+  private final GraphReader.Result whole;
+
+  Backbone(ModelProto file, String name) {
+    this.file = file;
+    this.name = name;
+    this.graph = Graph.of(PreparationGraph.remove(CalibrationGraph.remove(file)));
+    this.whole = GraphReader.read(graph);
+  }
+
+  /**
+   * Reads an ONNX file.
+   *
+   * @throws DataFormatException if it cannot be read, or Coppice has no layers for it
+   */
+  public static Backbone read(Path file) {
+    return OnnxNetwork.reading(file, Backbone::new);
+  }
+
+  /** Whether a sample has channels, rows and columns. */
+  public boolean takesImages() {
+    return graph.sampleShape().size() == 3
+        && graph.sampleShape().stream().filter(length -> length > 3).count() >= 2;
+  }
+
+  /** Whether the network has one output for each of so many classes, or one for two. */
+  public boolean hasClasses(int classes) {
+    Shape output = whole.output().maps();
+    return output.positions() == 1 && Math.max(2, output.size()) == classes;
+  }
+
+  /** Whether {@link #withHead} replaces a layer. Otherwise it adds one. */
+  public boolean hasHead() {
+    return head().isPresent();
+  }
+
+  /**
+   * A last layer with an activation makes features. But SqueezeNet's head has one too, so a softmax
+   * or ImageNet's number of classes counts more.
+   */
+  private Optional<Node> head() {
+    Shape output = whole.output().maps();
+    boolean isClassifier = !whole.softmax().isEmpty() || IMAGENET_CLASSES.contains(output.size());
+    String logits =
+        before(
+            node ->
+                isAfterFeatures(node)
+                    || POOLS.contains(node.type())
+                    || (node.type().equals("Add") && variables(node).size() == 1)
+                    || (node.type().equals("Relu") && isClassifier));
+    return Optional.ofNullable(graph.producers().get(logits))
+        .filter(node -> PRODUCTS.contains(node.type()) && output.positions() == 1);
+  }
+
+  private static boolean isAfterFeatures(Node node) {
+    return ENDINGS.contains(node.type()) || MOVES.contains(node.type());
+  }
+
+  /** Walks back from the output over such nodes, and returns the value before them. */
+  private String before(Predicate<Node> isSkipped) {
+    String value = graph.output();
+    for (Node node : graph.nodes().reversed()) {
+      if (node.output().equals(value) && isSkipped.test(node)) {
+        value = variables(node).getFirst();
+      }
+    }
+    return value;
+  }
+
+  private List<String> variables(Node node) {
+    return node.inputs().stream().filter(whole.variables()::contains).toList();
+  }
+
+  /**
+   * The network with a new head, which ends in logits. Feature maps are averaged before it. Its
+   * weights are the same on every machine.
+   *
+   * @throws IllegalArgumentException if Coppice has no layers for the result
+   */
+  public OnnxNetwork withHead(int classes) {
+    String features =
+        head().map(node -> node.input(0)).orElseGet(() -> before(Backbone::isAfterFeatures));
+    Graph body = graph.with(features, graph.constants(), graph.nodes());
+    GraphReader.Result read = GraphReader.read(body);
+    ModelProto.Builder model = StoredGraph.of(name, body, file, read, Set.of()).toBuilder();
+    GraphProto.Builder result = model.getGraphBuilder();
+    String head = unused("head", result);
+    String logits = unused("logits", result);
+    Shape maps = read.output().maps();
+    if (maps.positions() > 1) {
+      features = Protos.node(result, "GlobalAveragePool", head + ".pool", features).getOutput(0);
+    }
+    if (read.output().shape().size() > 1) {
+      features = Protos.node(result, "Flatten", head + ".features", features).getOutput(0);
+    }
+    Protos.node(result, "Gemm", logits, features, head + ".weight", head + ".bias")
+        .addAttribute(Protos.integer("transB", 1));
+    result
+        .addInitializer(
+            Protos.tensor(
+                head + ".weight",
+                List.of(classes, maps.channels()),
+                headWeights(classes, maps.channels())))
+        .addInitializer(Protos.tensor(head + ".bias", List.of(classes), new float[classes]))
+        .setOutput(0, Protos.batch(logits, DataType.FLOAT_VALUE, List.of(classes)));
+    return OnnxNetwork.of(model.build());
+  }
+
+  /** Partners recognise these weights, so they must never change. */
+  private static float[] headWeights(int classes, int features) {
+    checkArgument((long) classes * features < 1 << 28, "%,d classes are too many.", classes);
+    SplitMix64 random = new SplitMix64(0);
+    float[] weights = new float[classes * features];
+    for (int i = 0; i < weights.length; i++) {
+      weights[i] = random.nextLong() < 0 ? -SMALL : SMALL;
+    }
+    return weights;
+  }
+
+  private static String unused(String name, GraphProto.Builder graph) {
+    boolean isTaken =
+        graph.getNodeList().stream()
+            .flatMap(
+                node -> Stream.concat(node.getInputList().stream(), node.getOutputList().stream()))
+            .anyMatch(used -> used.startsWith(name));
+    return isTaken ? unused("new_" + name, graph) : name;
+  }
+}

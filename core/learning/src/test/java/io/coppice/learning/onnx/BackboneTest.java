@@ -1,0 +1,98 @@
+package io.coppice.learning.onnx;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.onnx.proto.TensorProto.DataType;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class BackboneTest {
+
+  /** Two convolutions, to 8 and then to 5 channels of 6 x 6, and these operators. */
+  private static Backbone convolutions(String tail) {
+    ModelProto.Builder model = ModelProto.newBuilder().setIrVersion(8);
+    model.addOpsetImportBuilder().setVersion(15);
+    GraphProto.Builder graph =
+        model
+            .getGraphBuilder()
+            .addInput(Protos.batch("x", DataType.FLOAT_VALUE, List.of(3, 8, 8)))
+            .addInitializer(Protos.tensor("head.weight", List.of(8, 3, 3, 3), new float[216]))
+            .addInitializer(Protos.tensor("last.weight", List.of(5, 8, 1, 1), new float[40]));
+    Protos.node(graph, "Conv", "first", "x", "head.weight");
+    Protos.node(graph, "Relu", "logits", "first");
+    String last = Protos.node(graph, "Conv", "last", "logits", "last.weight").getOutput(0);
+    for (String type : List.of(tail.split(" ", -1))) {
+      last = Protos.node(graph, type, type, last).getOutput(0);
+    }
+    graph.addOutputBuilder().setName(last);
+    return new Backbone(model.build(), "own");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "Identity, false, 5",
+    "Relu, false, 5",
+    "Relu Flatten, false, 5",
+    "Relu GlobalAveragePool Flatten, false, 5",
+    "GlobalAveragePool, true, 8",
+    "GlobalAveragePool Flatten Softmax, true, 8",
+    "Relu GlobalAveragePool Flatten Softmax, true, 8",
+  })
+  void headReadsTheFeatures(String tail, boolean hasHead, int features) {
+    Backbone backbone = convolutions(tail);
+
+    OnnxNetwork network = backbone.withHead(3);
+
+    assertThat(backbone.hasHead()).isEqualTo(hasHead);
+    assertThat(network.stack().layout().prunable().getLast().shape()).containsExactly(3, features);
+    assertThat(network.withClasses(4).classes()).isEqualTo(4);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "resnet8",
+        "mobilenetv2_small",
+        "nhwc_input",
+        "cnn_leaky_dropout",
+        "cnn_densely_connected",
+        "cnn_groupnorm_excitation",
+        "cnn_batchnorm_new",
+        "keyword_dscnn"
+      })
+  void onlyTheLastLayerChanges(String name) {
+    Path file = Path.of("src/test/resources/onnx", name + ".onnx");
+    OnnxNetwork old = OnnxNetwork.read(file);
+
+    OnnxNetwork network = Backbone.read(file).withHead(17);
+
+    ParameterTensor head = network.stack().layout().prunable().getLast();
+    assertThat(head.offset()).isEqualTo(old.stack().layout().prunable().getLast().offset());
+    assertThat(Arrays.mismatch(network.parameters(), old.parameters())).isEqualTo(head.offset());
+    assertThat(Arrays.copyOfRange(network.parameters(), head.offset(), head.end()))
+        .doesNotContain(0);
+    assertThat(network.stack().layers().getLast()).isInstanceOf(LayerSpec.Linear.class);
+    assertThat(OnnxNetwork.of(network.architecture().onnx()).withClasses(18).classes())
+        .isEqualTo(18);
+  }
+
+  @Test
+  void modelsFromMobileNetNameTheirSource() {
+    Architecture grown = MobileNet.withoutWeights(new Shape(3, 75, 100)).withHead(2).withClasses(3);
+
+    assertThat(grown.layout().prunable().getLast().shape()).containsExactly(3, 256);
+    assertThat(OnnxNetwork.of(grown.onnx()).metadata().get(OnnxNetwork.SOURCE))
+        .contains("Google", "Apache-2.0");
+  }
+}

@@ -1,0 +1,128 @@
+package io.coppice.run.draft;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.ImageFit;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.Backbone;
+import io.coppice.learning.onnx.MobileNet;
+import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.run.relay.CachedFile;
+import io.coppice.run.user.UserError;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The pretrained network of a draft, with a new head: MobileNet, or a user's network for images.
+ */
+final class Pretrained {
+
+  private static final String FILE = "model.file";
+
+  private Pretrained() {}
+
+  /** Whether a draft starts from the makers' weights. A run that continues has its own. */
+  static boolean isMobileNet(RunDraft draft) {
+    return draft
+        .text(FILE)
+        .map(file -> file.matches("(?i).*\\.tflite"))
+        .orElse(
+            !draft.continues()
+                && draft.chosen("model.network").equals(Optional.of(MobileNet.NAME)));
+  }
+
+  /** The user's network, if it is for images. */
+  static Optional<Backbone> file(RunDraft draft) {
+    try {
+      return DataDefaults.onnxFile(draft).map(draft::backbone).filter(Backbone::takesImages);
+    } catch (IllegalArgumentException e) {
+      return Optional.empty(); // the draft says what is wrong with the file
+    }
+  }
+
+  /** The user's network, if its outputs are not the draft's classes. */
+  static Optional<Backbone> unfitFile(RunDraft draft) {
+    return file(draft).filter(network -> isUnfit(network, draft));
+  }
+
+  private static boolean isUnfit(Backbone network, RunDraft draft) {
+    List<String> classes = classes(draft);
+    // Users may rename the classes of an exported model.
+    boolean hasOthers =
+        draft.text("data.classes").or(() -> draft.text("model.classes")).isEmpty()
+            && DataDefaults.preparation(draft)
+                .filter(own -> !own.classes().equals(classes))
+                .isPresent();
+    return classes.size() > 1 && (hasOthers || !network.hasClasses(classes.size()));
+  }
+
+  private static List<String> classes(RunDraft draft) {
+    List<String> named = draft.data().classes();
+    return draft
+        .chosen("model.classes")
+        .filter(count -> named.isEmpty() && count.matches("\\d{1,5}"))
+        .map(count -> DataSpec.numbered(Integer.parseInt(count)).classes())
+        .orElse(named);
+  }
+
+  /**
+   * The network of a draft that {@linkplain RunDraft#hasNewHead has a new head}.
+   *
+   * @throws UserError if its weights cannot be had, or it does not fit the data
+   */
+  static OnnxNetwork network(RunDraft draft) {
+    int classes = classes(draft).size();
+    if (classes < 2 || !draft.data().columns().isEmpty()) {
+      throw UserError.badInput(
+          "A pretrained network needs images in at least two classes: give such --data, or --set"
+              + " \"data.classes=[a, b]\".");
+    }
+    return UserError.reading(
+        "--model", () -> file(draft).orElseGet(() -> mobileNet(draft)).withHead(classes));
+  }
+
+  private static Backbone mobileNet(RunDraft draft) {
+    CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
+    Optional<Path> copy = draft.text(FILE).map(Path::of);
+    byte[] bytes =
+        copy.isEmpty()
+            ? makers.read("train from nothing with --model lenet5")
+            : makers
+                .readCopy(copy.get())
+                .orElseThrow(
+                    () ->
+                        UserError.badInput(
+                            "%s is missing, or not a copy of %s; other networks must be ONNX files.",
+                            copy.get(), MobileNet.ADDRESS));
+    return MobileNet.of(bytes, DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT));
+  }
+
+  /** See {@link RunDraft#aboutNetwork}. */
+  static Optional<String> note(RunDraft draft) {
+    String head = "a new head for %d classes.".formatted(classes(draft).size());
+    if (isMobileNet(draft)) {
+      Shape input = DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT);
+      return Optional.of(
+          "The network is Google's MobileNet, pretrained on ImageNet, with %s It sees %s in %d x %d pixels; data.pictures changes that."
+              .formatted(
+                  head,
+                  draft.data().imageFit() == ImageFit.CROP
+                      ? "the middle of each image"
+                      : "each image",
+                  input.width(),
+                  input.height()));
+    }
+    return unfitFile(draft)
+        .map(
+            network ->
+                "%s does not have these classes, so %s %s%s"
+                    .formatted(
+                        Path.of(draft.text(FILE).orElseThrow()).getFileName(),
+                        network.hasHead() ? "its last layer is replaced by" : "it gets",
+                        head,
+                        draft.data().scaling().equals(PixelScaling.IMAGENET)
+                            ? " Pixels are scaled as for ImageNet; data.means and data.deviations change that."
+                            : ""));
+  }
+}
