@@ -5,6 +5,7 @@ import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
 import io.coppice.learning.nn.Axis;
+import io.coppice.learning.nn.Curve;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
@@ -24,6 +25,7 @@ record ChainBuilder(
     boolean training) {
 
   private static final LayerSpec.MaxPool TWO_BY_TWO = new LayerSpec.MaxPool(2);
+  private static final Axis POINT = new Axis(1, 1, 0);
 
   /** The whole network with its input. */
   LayerChain build(LayerStack stack) {
@@ -35,15 +37,16 @@ record ChainBuilder(
    * The form in which a layer gets its input. {@link Form#ROUNDED} if any will do, or after the
    * last layer.
    */
-  private static Form inputForm(List<LayerSpec> layers, int index) {
+  private Form inputForm(List<LayerSpec> layers, int index) {
     return index == layers.size()
         ? Form.ROUNDED
         : wantedForm(layers.get(index)).orElse(Form.ROUNDED);
   }
 
   /** The form in which a layer needs its input. Empty if any will do. */
-  private static Optional<Form> wantedForm(LayerSpec layer) {
+  private Optional<Form> wantedForm(LayerSpec layer) {
     return switch (layer) {
+      case LayerSpec.Convolution spec when takesWholeMaps(spec) -> Optional.of(Form.TIGHT);
       case LayerSpec.Convolution spec -> Optional.of(inputForm(spec.rows(), spec.columns()));
       case LayerSpec.DepthwiseConvolution spec ->
           Optional.of(inputForm(spec.rows(), spec.columns()));
@@ -52,6 +55,17 @@ record ChainBuilder(
           spec.branches().stream().map(branch -> inputForm(branch, 0)).reduce(Form::with);
       default -> Optional.empty();
     };
+  }
+
+  /**
+   * Whether a layer is a pointwise convolution that takes each map as one run. Rows of a single
+   * sample may be shorter than a vector. Gradients need room after every row.
+   */
+  private boolean takesWholeMaps(LayerSpec layer) {
+    return !training
+        && layer instanceof LayerSpec.Convolution spec
+        && spec.rows().equals(POINT)
+        && spec.columns().equals(POINT);
   }
 
   private static Form inputForm(Axis rows, Axis columns) {
@@ -86,7 +100,10 @@ record ChainBuilder(
             case LayerSpec.Weighted _ -> Form.ROUNDED.inStepWith(current);
             default -> inputForm(specs, i + 1);
           };
-      FeatureMaps out = form.create(stack.output(i), samples);
+      FeatureMaps out =
+          takesWholeMaps(spec)
+              ? FeatureMaps.oneRunEach(stack.output(i), samples)
+              : form.create(stack.output(i), samples);
       chain.add(
           rectified ? new MaxPool2Layer(kernels, current, out, true) : layer(spec, current, out));
       current = out;
@@ -108,8 +125,10 @@ record ChainBuilder(
           new SampleNormLayer(
               in, out, tensor(own.name(), Role.WEIGHT), own.groups(), own.epsilon());
       case LayerSpec.Scaling own -> new ScalingLayer(own, in, out);
+      case LayerSpec.Activation own when own.curve() == Curve.CLIP ->
+          new ClipLayer(kernels, in, out, (float) own.a(), (float) own.b());
       case LayerSpec.Activation own -> new ActivationLayer(own, in, out);
-      case LayerSpec.Relu _ -> new ReluLayer(kernels, in, out);
+      case LayerSpec.Relu _ -> new ClipLayer(kernels, in, out, 0, Float.POSITIVE_INFINITY);
       case LayerSpec.MaxPool own when own.equals(TWO_BY_TWO) ->
           new MaxPool2Layer(kernels, in, out, false);
       case LayerSpec.MaxPool own -> new MaxPoolLayer(own, in, out);

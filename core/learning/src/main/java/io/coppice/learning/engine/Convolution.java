@@ -44,6 +44,9 @@ final class Convolution implements WeightComputation {
   /** Zero where pruned. Null until needed. */
   private float[] allWeights;
 
+  /** Whether the taps have changed since {@link #allWeights} was filled. */
+  private boolean changed;
+
   /** Null unless the input gradient comes from patches. */
   private InputGradient inputGradient;
 
@@ -117,7 +120,10 @@ final class Convolution implements WeightComputation {
     if (allWeights == null) {
       allWeights = new float[window.weights()];
     }
-    ActiveWeights.scatter(taps.values(), indices, allWeights, 0);
+    if (changed) {
+      ActiveWeights.scatter(taps.values(), indices, allWeights, 0);
+      changed = false;
+    }
     return allWeights;
   }
 
@@ -215,6 +221,7 @@ final class Convolution implements WeightComputation {
   @Override
   public void load(float[] parameters, int offset) {
     ActiveWeights.gather(parameters, offset, indices, taps.values());
+    changed = true;
   }
 
   @Override
@@ -270,6 +277,7 @@ final class Convolution implements WeightComputation {
       weightGradients(taps, gradient);
     }
     ActiveWeights.step(taps.values(), gradient, step);
+    changed = true;
     if (step.collect() == Collect.ACTIVE_SQUARES) {
       squares.add(gradient);
     }

@@ -1,6 +1,7 @@
 package io.coppice.learning.engine;
 
 import io.coppice.learning.kernels.Kernels;
+import io.coppice.learning.kernels.Rows;
 import io.coppice.learning.nn.Shape;
 import java.util.Arrays;
 
@@ -15,10 +16,17 @@ import java.util.Arrays;
  * @param batch samples in the batch, with the empty ones
  * @param margin zeros around every map
  * @param rowPitch floats from a row to the next
+ * @param planePitch floats from a map to the next
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record FeatureMaps(
-    Shape shape, int samples, int batch, Margin margin, int rowPitch, float[] values) {
+    Shape shape,
+    int samples,
+    int batch,
+    Margin margin,
+    int rowPitch,
+    int planePitch,
+    float[] values) {
 
   /** Number of samples, including the empty ones. */
   static int paddedBatch(int samples) {
@@ -33,20 +41,31 @@ record FeatureMaps(
     int run = shape.width() * batch;
     int side = margin.columns() * batch;
     int needed = side + Math.max(run + side, Kernels.withSlack(run));
-    return create(shape, samples, margin, Math.max(needed, rowPitch));
+    int pitch = Math.max(needed, rowPitch);
+    int plane = Math.multiplyExact(shape.height() + 2 * margin.rows(), pitch);
+    return create(shape, samples, margin, pitch, plane);
   }
 
   /** Maps without gaps between the rows. */
   static FeatureMaps tight(Shape shape, int samples) {
-    return create(shape, samples, Margin.NONE, shape.width() * paddedBatch(samples));
+    int run = shape.width() * paddedBatch(samples);
+    return create(shape, samples, Margin.NONE, run, Math.multiplyExact(shape.height(), run));
   }
 
-  private static FeatureMaps create(Shape shape, int samples, Margin margin, int rowPitch) {
-    int plane = Math.multiplyExact(shape.height() + 2 * margin.rows(), rowPitch);
+  /** Maps without gaps between the rows, but with room for whole vectors after every map. */
+  static FeatureMaps oneRunEach(Shape shape, int samples) {
+    int run = shape.width() * paddedBatch(samples);
+    int plane = Kernels.withSlack(Math.multiplyExact(shape.height(), run));
+    return create(shape, samples, Margin.NONE, run, plane);
+  }
+
+  private static FeatureMaps create(
+      Shape shape, int samples, Margin margin, int rowPitch, int plane) {
     int size =
         Math.addExact(
             Math.multiplyExact(shape.channels(), plane), 2 * Kernels.SLACK + 2 * rowPitch);
-    return new FeatureMaps(shape, samples, paddedBatch(samples), margin, rowPitch, new float[size]);
+    return new FeatureMaps(
+        shape, samples, paddedBatch(samples), margin, rowPitch, plane, new float[size]);
   }
 
   /** The same values as one vector of features. */
@@ -55,7 +74,7 @@ record FeatureMaps(
       throw new IllegalStateException("Only tight feature maps are already a vector.");
     }
     return new FeatureMaps(
-        new Shape(shape.size(), 1, 1), samples, batch, Margin.NONE, batch, values);
+        new Shape(shape.size(), 1, 1), samples, batch, Margin.NONE, batch, batch, values);
   }
 
   /** The same values in the shape of other maps: unchanged, or flattened. */
@@ -63,9 +82,9 @@ record FeatureMaps(
     return shape.equals(other.shape) ? this : flattened();
   }
 
-  /** Whether there are no gaps between the rows. */
+  /** Whether there are no gaps between rows or maps. */
   boolean isTight() {
-    return margin.equals(Margin.NONE) && rowPitch == runLength();
+    return margin.equals(Margin.NONE) && planePitch == shape.height() * runLength();
   }
 
   /** Whether there is room for whole vectors after every row. */
@@ -73,9 +92,9 @@ record FeatureMaps(
     return rowPitch >= margin.columns() * batch + Kernels.withSlack(runLength());
   }
 
-  /** Floats from a map to the next. */
-  int planePitch() {
-    return (shape.height() + 2 * margin.rows()) * rowPitch;
+  /** The rows of a map. */
+  Rows rows(int channel) {
+    return new Rows(values, row(channel, 0), rowPitch);
   }
 
   /** Floats of a row, without margin and slack. */

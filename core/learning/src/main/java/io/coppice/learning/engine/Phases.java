@@ -58,24 +58,39 @@ final class Phases {
   }
 
   void split(FeatureMaps maps) {
+    move(maps, true);
+  }
+
+  /** Joins the parts again, without the padding. */
+  void join(FeatureMaps maps) {
+    move(maps, false);
+  }
+
+  private void move(FeatureMaps maps, boolean split) {
+    int width = maps.shape().width();
+    int step = columnStride * batch;
     for (int c = 0; c < maps.shape().channels(); c++) {
       for (int y = 0; y < maps.shape().height(); y++) {
-        for (int x = 0; x < maps.shape().width(); x++) {
-          System.arraycopy(
-              maps.values(), maps.row(c, y) + x * batch, values, at(c, y + top, x + left), batch);
+        for (int x = 0; x < columnStride; x++) {
+          int pixels = Math.ceilDiv(width - x, columnStride);
+          int whole = maps.row(c, y) + x * batch;
+          int part = at(c, y + top, x + left);
+          if (split) {
+            copy(maps.values(), whole, step, values, part, batch, pixels);
+          } else {
+            copy(values, part, batch, maps.values(), whole, step, pixels);
+          }
         }
       }
     }
   }
 
-  /** Joins the parts again, without the padding. */
-  void join(FeatureMaps maps) {
-    for (int c = 0; c < maps.shape().channels(); c++) {
-      for (int y = 0; y < maps.shape().height(); y++) {
-        for (int x = 0; x < maps.shape().width(); x++) {
-          System.arraycopy(
-              values, at(c, y + top, x + left), maps.values(), maps.row(c, y) + x * batch, batch);
-        }
+  private void copy(float[] from, int p, int fromStep, float[] to, int q, int toStep, int pixels) {
+    for (int x = 0; x < pixels; x++, p += fromStep, q += toStep) {
+      if (batch == 1) {
+        to[q] = from[p];
+      } else {
+        System.arraycopy(from, p, to, q, batch);
       }
     }
   }

@@ -162,12 +162,23 @@ public interface Kernels {
     return (s0 + s2) + (s1 + s3);
   }
 
-  /** {@code out[o + i] = max(in[p + i], 0)} for i below {@code length}. */
-  void relu(float[] in, int p, float[] out, int o, int length);
+  /**
+   * {@code out[r][i] = max(low, min(in[r][i], high))} for r below {@code rows} and i below {@code
+   * length}, row after row. What follows a row, up to {@link #withSlack}, may become 0.
+   */
+  void clip(Rows in, Rows out, int rows, int length, float low, float high);
 
-  /** {@code inGradient[g + i] = out[o + i] > 0 ? outGradient[p + i] : 0}. */
-  void reluGradient(
-      float[] out, int o, float[] outGradient, int p, float[] inGradient, int g, int length);
+  /** {@code inGradient[g + i] = low < out[o + i] < high ? outGradient[p + i] : 0}. */
+  void clipGradient(
+      float[] out,
+      int o,
+      float[] outGradient,
+      int p,
+      float[] inGradient,
+      int g,
+      int length,
+      float low,
+      float high);
 
   /**
    * A row of max-pooling over 2 x 2 pixels.

@@ -139,17 +139,29 @@ final class ScalarKernels implements Kernels {
   }
 
   @Override
-  public void relu(float[] in, int p, float[] out, int o, int length) {
-    for (int i = 0; i < length; i++) {
-      out[o + i] = Math.max(in[p + i], 0);
+  public void clip(Rows in, Rows out, int rows, int length, float low, float high) {
+    for (int row = 0; row < rows; row++) {
+      int p = in.start(row);
+      int o = out.start(row);
+      for (int i = 0; i < length; i++) {
+        out.values()[o + i] = Math.max(low, Math.min(in.values()[p + i], high));
+      }
     }
   }
 
   @Override
-  public void reluGradient(
-      float[] out, int o, float[] outGradient, int p, float[] inGradient, int g, int length) {
+  public void clipGradient(
+      float[] out,
+      int o,
+      float[] outGradient,
+      int p,
+      float[] inGradient,
+      int g,
+      int length,
+      float low,
+      float high) {
     for (int i = 0; i < length; i++) {
-      inGradient[g + i] = out[o + i] > 0 ? outGradient[p + i] : 0;
+      inGradient[g + i] = out[o + i] > low && out[o + i] < high ? outGradient[p + i] : 0;
     }
   }
 

@@ -7,30 +7,51 @@ import jdk.incubator.vector.VectorOperators;
 /** Activation and pooling kernels on the Vector API. */
 interface VectorActivations extends VectorRuns {
 
+  /** Compares and blends, because min and max spend most of their time on NaN and minus zero. */
   @Override
-  default void relu(float[] in, int p, float[] out, int o, int length) {
-    int i = 0;
-    for (; i + L <= length; i += L) {
-      FloatVector.fromArray(S, in, p + i).max(0).intoArray(out, o + i);
-    }
-    for (; i < length; i++) {
-      out[o + i] = Math.max(in[p + i], 0);
+  default void clip(Rows in, Rows out, int rows, int length, float low, float high) {
+    int whole = S.loopBound(length);
+    VectorMask<Float> beyond =
+        FloatVector.zero(S).addIndex(1).compare(VectorOperators.GE, (float) (length - whole));
+    for (int row = 0; row < rows; row++) {
+      int p = in.start(row);
+      int o = out.start(row);
+      for (int i = 0; i < whole; i += L) {
+        FloatVector v = FloatVector.fromArray(S, in.values(), p + i);
+        v = v.blend(high, v.compare(VectorOperators.GT, high));
+        v.blend(low, v.compare(VectorOperators.LE, low)).intoArray(out.values(), o + i);
+      }
+      if (whole < length) {
+        FloatVector v = FloatVector.fromArray(S, in.values(), p + whole);
+        v = v.blend(high, v.compare(VectorOperators.GT, high));
+        v = v.blend(low, v.compare(VectorOperators.LE, low));
+        v.blend(0f, beyond).intoArray(out.values(), o + whole);
+      }
     }
   }
 
   @Override
-  default void reluGradient(
-      float[] out, int o, float[] outGradient, int p, float[] inGradient, int g, int length) {
+  default void clipGradient(
+      float[] out,
+      int o,
+      float[] outGradient,
+      int p,
+      float[] inGradient,
+      int g,
+      int length,
+      float low,
+      float high) {
     int i = 0;
     for (; i + L <= length; i += L) {
+      FloatVector v = FloatVector.fromArray(S, out, o + i);
       VectorMask<Float> active =
-          FloatVector.fromArray(S, out, o + i).compare(VectorOperators.GT, 0);
+          v.compare(VectorOperators.GT, low).and(v.compare(VectorOperators.LT, high));
       FloatVector.zero(S)
           .blend(FloatVector.fromArray(S, outGradient, p + i), active)
           .intoArray(inGradient, g + i);
     }
     for (; i < length; i++) {
-      inGradient[g + i] = out[o + i] > 0 ? outGradient[p + i] : 0;
+      inGradient[g + i] = out[o + i] > low && out[o + i] < high ? outGradient[p + i] : 0;
     }
   }
 

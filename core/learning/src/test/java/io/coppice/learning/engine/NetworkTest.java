@@ -142,6 +142,34 @@ class NetworkTest {
     check(stack, batch, random, () -> random.nextInt(3) - 1, DENSITIES);
   }
 
+  /** The blocks of MobileNets, and pointwise layers before every form of maps. */
+  @Property(tries = 25, seed = "12")
+  void separableConvolutionsMatchTheReference(
+      @ForAll @IntRange(min = 1, max = 9) int height,
+      @ForAll @IntRange(min = 1, max = 18) int width,
+      @ForAll @IntRange(min = 1, max = 2) int batch,
+      @ForAll long seed) {
+    LayerSpec clip = new LayerSpec.Activation(Curve.CLIP, -1, 3);
+    LayerStack stack =
+        new LayerStack(
+            new Shape(3, height, width),
+            List.of(
+                convolution("a", 6, 1, 1, 0, true),
+                clip,
+                new LayerSpec.DepthwiseConvolution("b", 3, 1, 1, true, KaimingUniform.DEFAULT),
+                clip,
+                convolution("c", 5, 1, 1, 0, true),
+                new LayerSpec.Residual(List.of(convolution("d", 5, 1, 1, 0, true)), List.of()),
+                clip,
+                new LayerSpec.DepthwiseConvolution("e", 3, 2, 1, true, KaimingUniform.DEFAULT),
+                convolution("f", 4, 1, 1, 0, true),
+                convolution("g", 3, 1, 1, 0, true),
+                new LayerSpec.Flatten(),
+                new LayerSpec.Linear("h", 3, KaimingUniform.DEFAULT)));
+    Random random = new Random(seed);
+    check(stack, batch, random, () -> random.nextInt(3) - 1, new double[] {0.7, 1});
+  }
+
   /** A random window for this many pixels. The padding may be larger than the window. */
   private static Axis axis(int pixels, Random random, boolean even) {
     int size = 1 + random.nextInt(5);

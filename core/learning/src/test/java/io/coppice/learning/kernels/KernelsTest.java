@@ -181,15 +181,22 @@ class KernelsTest {
   }
 
   @Property(tries = 100, seed = "6")
-  void sumsAndRelu(@ForAll @IntRange(min = 0, max = 100) int length, @ForAll long seed) {
+  void sumsAndClipping(@ForAll @IntRange(min = 0, max = 100) int length, @ForAll long seed) {
     Random random = new Random(seed);
     int p = random.nextInt(9);
     int q = random.nextInt(9);
-    float[] in = draw(random, p + length);
+    float[] in = draw(random, 2 * (p + length) + Kernels.SLACK);
     float[] byOut = draw(random, q + length);
     assertThat(kernels.sum(in, p, length)).isEqualTo(scalar.sum(in, p, length));
-    compare(length, (on, out) -> on.relu(in, p, out, 0, length));
-    compare(length, (on, to) -> on.reluGradient(in, p, byOut, q, to, 0, length));
+    Rows rows = new Rows(in, p, p + length);
+    int pitch = length + q;
+    float[] expected = new float[2 * pitch + Kernels.SLACK];
+    float[] actual = expected.clone();
+    in[p] = Float.NaN;
+    scalar.clip(rows, new Rows(expected, 0, pitch), 2, length, -1, 1);
+    kernels.clip(rows, new Rows(actual, 0, pitch), 2, length, -1, 1);
+    assertThat(actual).isEqualTo(expected);
+    compare(length, (on, to) -> on.clipGradient(in, p, byOut, q, to, 0, length, -1, 1));
   }
 
   @Property(tries = 200, seed = "7")

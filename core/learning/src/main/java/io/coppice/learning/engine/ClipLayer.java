@@ -3,28 +3,30 @@ package io.coppice.learning.engine;
 import io.coppice.learning.kernels.Kernels;
 import java.util.function.Supplier;
 
-/** max(x, 0). */
-final class ReluLayer extends Layer {
-
+/** Keeps every value between two bounds: ReLU, ReLU6 and the like. */
+final class ClipLayer extends Layer {
   private final Supplier<Kernels> kernels;
+  private final float low;
+  private final float high;
 
-  ReluLayer(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out) {
+  ClipLayer(Supplier<Kernels> kernels, FeatureMaps in, FeatureMaps out, float low, float high) {
     super(in, out);
     this.kernels = kernels;
+    this.low = low;
+    this.high = high;
   }
 
   @Override
   void forward(boolean training) {
+    Kernels now = kernels.get();
     FeatureMaps in = in();
     FeatureMaps out = out();
     if (in.isTight() && out.isTight()) {
-      kernels.get().relu(in.values(), 0, out.values(), 0, in.size());
+      now.clip(in.rows(0), out.rows(0), 1, in.size(), low, high);
       return;
     }
     for (int c = 0; c < in.shape().channels(); c++) {
-      for (int y = 0; y < in.shape().height(); y++) {
-        kernels.get().relu(in.values(), in.row(c, y), out.values(), out.row(c, y), in.runLength());
-      }
+      now.clip(in.rows(c), out.rows(c), in.shape().height(), in.runLength(), low, high);
     }
   }
 
@@ -38,19 +40,21 @@ final class ReluLayer extends Layer {
     FeatureMaps out = out();
     FeatureMaps by = outGradient();
     if (to.isTight() && out.isTight() && by.isTight()) {
-      now.reluGradient(out.values(), 0, by.values(), 0, to.values(), 0, out.size());
+      now.clipGradient(out.values(), 0, by.values(), 0, to.values(), 0, out.size(), low, high);
       return;
     }
     for (int c = 0; c < out.shape().channels(); c++) {
       for (int y = 0; y < out.shape().height(); y++) {
-        now.reluGradient(
+        now.clipGradient(
             out.values(),
             out.row(c, y),
             by.values(),
             by.row(c, y),
             to.values(),
             to.row(c, y),
-            out.runLength());
+            out.runLength(),
+            low,
+            high);
       }
     }
   }
