@@ -375,7 +375,8 @@ public final class Questions {
           """
 
           The operator may bring a network with weights of its own. Somebody who crafts such weights
-          could make a sum show single samples. Models that you have trained together need no such trust.\
+          could make a sum show single samples. Models that you have trained together need no such trust,
+          and neither does the pretrained MobileNet.\
           """);
       home.remember(PartnerHome.ANY_NETWORK, isYes("Do you trust the operator with that?"));
     }

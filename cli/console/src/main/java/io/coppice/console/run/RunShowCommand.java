@@ -5,6 +5,7 @@ import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.TextTable;
@@ -62,7 +63,7 @@ final class RunShowCommand extends Subcommand {
       out.printf(
           "%nThe network and its first weights are %s. The digest covers them, too.%n",
           from == null
-              ? "somebody's own"
+              ? (KnownNetwork.isIn(definition) ? "those of Google's MobileNet" : "somebody's own")
               : "said to follow from round " + from.getRound() + " of run " + from.getRun());
     }
     String digest = Consent.digest(definition);

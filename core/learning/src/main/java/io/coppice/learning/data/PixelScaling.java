@@ -33,7 +33,7 @@ public record PixelScaling(List<Double> means, List<Double> deviations) {
   }
 
   /** Whether it leaves values as they are. */
-  boolean isNone() {
+  public boolean isNone() {
     return equals(none(means.size()));
   }
 

@@ -95,7 +95,7 @@ public record Consent(Optional<String> definition, int samples) {
     if (run.getPrivacy() == null || RunDefinition.hasDifferentialPrivacy(run)) {
       return Optional.empty(); // noise protects against any settings and any weights
     }
-    if (run.getModel() != null && definition.isEmpty()) {
+    if (run.getModel() != null && definition.isEmpty() && !KnownNetwork.isIn(run)) {
       return Optional.of(
           ("Private run %s has a network of its own, whose weights could make sums show single"
                   + " samples: read 'coppice run show %s', and allow it with --definition %s.")
