@@ -48,7 +48,8 @@ public final class InitialPruner {
    * @param evaluateEvery local rounds between two tests of the training accuracy until pruning
    *     starts, at least 1
    * @param decideEvery local rounds between two mask decisions, at least 1
-   * @param startAccuracy training accuracy from which masks are decided, in [0, 1]
+   * @param startAccuracy training accuracy from which masks are decided, in [0, 1]. Unless it is 0,
+   *     the model must also beat guessing at each decision
    * @param stableTolerance a decision is stable if it changes the density by at most this fraction,
    *     at least 0
    * @param stableDecisions stable decisions in a row that end the stage, at least 1
@@ -173,6 +174,7 @@ public final class InitialPruner {
     }
 
     Result run(Progress progress) {
+      double learnt = aboveGuessing();
       int start = 0;
       double accuracy = 0;
       int round = 0;
@@ -181,15 +183,15 @@ public final class InitialPruner {
           throw new CancellationException("Initial pruning was interrupted.");
         }
         round++;
-        // Once it prunes, the accuracy is only reported.
+        // Once it prunes, this accuracy is only reported.
         if ((round - 1) % Math.max(config.evaluateEvery(), start == 0 ? 1 : 10) == 0) {
           accuracy = accuracy();
-          if (start == 0 && accuracy >= config.startAccuracy()) {
+          if (start == 0 && accuracy >= Math.max(config.startAccuracy(), learnt)) {
             start = round;
           }
         }
         train(round);
-        if (start > 0 && (round - start) % config.decideEvery() == 0) {
+        if (start > 0 && (round - start) % config.decideEvery() == 0 && accuracy() >= learnt) {
           decide();
         }
         if (!progress.completed(round, accuracy, decisions, mask.density())) {
@@ -233,6 +235,22 @@ public final class InitialPruner {
         boolean stable = Math.abs(mask.density() / before - 1) <= config.stableTolerance();
         stableInARow = stable ? stableInARow + 1 : 0;
       }
+    }
+
+    /**
+     * The accuracy that shows that the model has learnt something. The authors take 1.5 times
+     * chance. With uneven classes, chance is the share of the largest one.
+     */
+    private double aboveGuessing() {
+      if (config.startAccuracy() == 0 || data.target().isPresent()) {
+        return 0;
+      }
+      int[] counts = new int[data.classes()];
+      Arrays.stream(samples, 0, samplesPerRound).forEach(sample -> counts[data.label(sample)]++);
+      double guessing = (double) Arrays.stream(counts).max().orElseThrow() / samplesPerRound;
+      return guessing == 1
+          ? Double.POSITIVE_INFINITY
+          : Math.min(1.5 * guessing, (1 + guessing) / 2);
     }
 
     /** Of the first batches, as many as a local round has. */

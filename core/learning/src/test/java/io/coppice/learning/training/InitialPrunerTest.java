@@ -141,6 +141,20 @@ class InitialPrunerTest {
   }
 
   @Test
+  void prunesNothingIfTheModelOnlyGuessesTheLargestClass() {
+    Dataset blank =
+        Dataset.ofBytes(
+            data.shape(),
+            new byte[40 * data.imageSize()],
+            IntStream.range(0, 40).map(i -> i % 4 / 3).toArray());
+    InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
+
+    InitialPruner.Result result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _) -> true);
+
+    assertThat(result.mask().density()).isEqualTo(1);
+  }
+
+  @Test
   void interruptionEndsPruning() {
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
     List<Integer> rounds = new ArrayList<>();

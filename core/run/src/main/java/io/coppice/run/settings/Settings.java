@@ -383,7 +383,7 @@ public final class Settings {
                   "start-accuracy",
                   number("a number from 0 to 1", x -> x >= 0 && x <= 1),
                   "1.5 / model.classes",
-                  "Training accuracy at which it starts to prune")
+                  "Training accuracy at which it starts to prune; unless 0, it must also clearly beat guessing")
               .otherwise(
                   run -> String.valueOf(Math.min(1, 1.5 / run.getArchitecture().getClasses()))),
           initial(
