@@ -2,6 +2,7 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
 
+import io.coppice.learning.data.image.Images;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -29,7 +30,7 @@ public final class MobileNet {
   public static final String SHA256 =
       "3cc6d2ca460abd2e0f699a6d0d2550c6b61c6e3b0e27a3616e384ea74cb86f43";
 
-  public static final Shape USUAL_INPUT = new Shape(3, 96, 96);
+  public static final Shape USUAL_INPUT = new Shape(3, Images.PHOTO_SIDE, Images.PHOTO_SIDE);
 
   private static final int LEAST_SIDE = 32;
   private static final int LONGEST_SIDE = 1024;

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -100,21 +101,20 @@ class DataDefaultsTest {
     assertThat(fitted.notes()).isEmpty();
   }
 
-  /** Readers scale published data. Somebody's own images may have the same shape. */
+  /** Readers scale published data. Own images in the same shape get their own scaling. */
   @Test
-  void imagesInTheShapeOfPublishedDataStayAsTheyAre() throws IOException {
+  void imagesAreStandardised() throws IOException {
     for (String name : List.of("0", "1", "2", "3", "4", "5", "6", "7", "8", "9")) {
       Path folder = Files.createDirectories(directory.resolve("photos").resolve(name));
       BufferedImage image = new BufferedImage(32, 32, BufferedImage.TYPE_INT_RGB);
-      image.setRGB(0, 0, 0xff0000);
+      IntStream.range(0, 512).forEach(i -> image.setRGB(2 * i % 32, i / 16, 0x990000));
       ImageIO.write(image, "png", folder.resolve("a.png").toFile());
       ImageIO.write(image, "png", folder.resolve("b.png").toFile());
     }
     Dataset data = Datasets.open(directory.resolve("photos"), Split.TRAIN);
     float[] first = new float[3 * 32 * 32];
     definition(new RunDraft(), data).fit(data).copySample(0, first, 0);
-    assertThat(first[0]).isEqualTo(1);
-    assertThat(first[1]).isZero();
+    assertThat(first).startsWith(1, -1);
   }
 
   @Test

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import javax.imageio.ImageIO;
+import javax.imageio.ImageReadParam;
 import javax.imageio.ImageReader;
 import javax.imageio.stream.ImageInputStream;
 import javax.imageio.stream.MemoryCacheImageInputStream;
@@ -54,6 +55,12 @@ public record ImageFile(String name, Content content) {
 
   private static final String USUAL_NAMES =
       "(?i).*\\.(jpe?g|jfif|png|webp|gif|bmp|tiff?|hei[cf]|avif|psd|arw|crw|cr2|nef|orf|raf|rw2)";
+
+  /** Scaling still averages so many rows and columns for each pixel, against aliasing. */
+  private static final int OVERSAMPLING = 4;
+
+  /** All usual sizes are scaled from the same pixels. */
+  private static final int LEAST_KEPT = OVERSAMPLING * Images.USUAL_MOST;
 
   public static ImageFile at(Path path, String name) {
     return new ImageFile(name, () -> Files.newInputStream(path));
@@ -95,13 +102,24 @@ public record ImageFile(String name, Content content) {
     }
   }
 
-  /** The image as it was seen. */
-  Image decode() throws UnusableException {
+  /**
+   * The image as it was seen. Of a large JPEG or PNG, only every n-th row and column is kept.
+   *
+   * @param side the longer side that it will be scaled to, in pixels
+   */
+  Image decode(int side) throws UnusableException {
     return read(
         (reader, orientation) -> {
           // A small file may claim a huge image.
           DataFiles.checkSize(name, 4.0 * reader.getHeight(0) * reader.getWidth(0));
-          return ImageColours.of(reader.read(0)).turned(orientation);
+          ImageReadParam part = reader.getDefaultReadParam();
+          int step =
+              Math.min(reader.getHeight(0), reader.getWidth(0))
+                  / Math.max(LEAST_KEPT, OVERSAMPLING * side);
+          if (step > 1 && reader.getFormatName().matches("(?i)jpe?g|png")) {
+            part.setSourceSubsampling(step, step, step / 2, step / 2);
+          }
+          return ImageColours.of(reader.read(0, part)).turned(orientation);
         });
   }
 

@@ -45,7 +45,9 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
    */
   public float[] read(String name, byte[] file) {
     try {
-      Image decoded = new ImageFile(name, () -> new ByteArrayInputStream(file)).decode();
+      Image decoded =
+          new ImageFile(name, () -> new ByteArrayInputStream(file))
+              .decode(Math.max(shape.height(), shape.width()));
       byte[] pixels =
           decoded.fitted(fit, shape.height(), shape.width()).in(shape.channels()).pixels();
       float[] values = new float[pixels.length];

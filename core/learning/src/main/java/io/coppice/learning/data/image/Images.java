@@ -8,6 +8,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.People;
 import io.coppice.learning.data.PixelScaling;
@@ -33,7 +34,15 @@ import java.util.zip.CRC32;
 public final class Images implements Samples {
 
   /** Larger images are scaled down unless a run wants more: training would take too long. */
-  private static final int USUAL_MOST = 128;
+  static final int USUAL_MOST = 128;
+
+  /** Large photos get the size of their usual network at once, so they are decoded only once. */
+  public static final int PHOTO_SIDE = 96;
+
+  private static final int SCALING_SAMPLES = 1000;
+
+  /** With a smaller one, the images of a partner with other light would become huge inputs. */
+  private static final double LEAST_DEVIATION = 0.1;
 
   /**
    * An image in a file.
@@ -59,13 +68,13 @@ public final class Images implements Samples {
   /**
    * @param image empty if the file has none
    * @param problem why there is no image
-   * @param hash of the image in its own size, which does not depend on other images
+   * @param hash of the decoded image, which does not depend on other images
    */
   private record Result(Sample sample, Optional<Image> image, String problem, long hash) {
 
     static Result of(Sample sample, Size size) {
       try {
-        Image image = sample.file.decode();
+        Image image = sample.file.decode(USUAL_MOST);
         CRC32 sum = new CRC32();
         sum.update(image.pixels());
         long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
@@ -187,7 +196,11 @@ public final class Images implements Samples {
   private static Size usual(List<Size> sizes) {
     int height = median(sizes, Size::height);
     int width = median(sizes, Size::width);
-    double scale = Math.min(1, (double) USUAL_MOST / Math.max(height, width));
+    int longer = Math.max(height, width);
+    if (longer > USUAL_MOST && Math.min(height, width) >= Math.max(PHOTO_SIDE, longer / 2)) {
+      return new Size(PHOTO_SIDE, PHOTO_SIDE);
+    }
+    double scale = Math.min(1, (double) USUAL_MOST / longer);
     return new Size(
         Math.max(1, (int) Math.round(height * scale)),
         Math.max(1, (int) Math.round(width * scale)));
@@ -225,10 +238,21 @@ public final class Images implements Samples {
     return true;
   }
 
-  /** Pixels all have the same scale. */
+  /**
+   * Standardises each channel. Definitions are public, and two decimals say little about an image.
+   */
   @Override
   public PixelScaling usualScaling(Dataset data) {
-    return values.usualScaling(data);
+    int step = 1 + data.size() / SCALING_SAMPLES;
+    PixelScaling exact =
+        Moments.of(
+            data.subset(IntStream.iterate(0, i -> i < data.size(), i -> i + step).toArray()));
+    return new PixelScaling(
+        rounded(exact.means(), 0), rounded(exact.deviations(), LEAST_DEVIATION));
+  }
+
+  private static List<Double> rounded(List<Double> values, double least) {
+    return values.stream().map(value -> Math.max(least, Math.round(100 * value) / 100.0)).toList();
   }
 
   @Override
@@ -264,14 +288,19 @@ public final class Images implements Samples {
     if (!wanted.equals(latest.format)) {
       int count = bytes.length / format.size();
       byte[] fitted =
-          bytes(count, wanted, i -> decode(i).fitted(wanted.fit, wanted.height, wanted.width));
+          bytes(
+              count,
+              wanted,
+              i -> decode(i, wanted).fitted(wanted.fit, wanted.height, wanted.width));
       latest = new Images(samples, wanted, fitted, "", this);
     }
     return latest;
   }
 
-  private Image decode(int sample) {
-    if (samples.isEmpty()) {
+  private Image decode(int sample, Format wanted) {
+    boolean hasSize =
+        wanted.equals(new Format(wanted.channels, format.height, format.width, format.fit));
+    if (samples.isEmpty() || hasSize) {
       int from = sample * format.size();
       return new Image(
           format.channels,
@@ -280,7 +309,7 @@ public final class Images implements Samples {
           Arrays.copyOfRange(bytes, from, from + format.size()));
     }
     try {
-      return samples.get(sample).file.decode();
+      return samples.get(sample).file.decode(Math.max(wanted.height, wanted.width));
     } catch (UnusableException e) {
       throw new DataFormatException(e, "%s It was an image before.", e.getMessage());
     }
