@@ -312,12 +312,11 @@ class DemoLogTest {
   private String aModelOfTheLogPredicts(Path data, JsonNode rounds) throws IOException {
     Path report = temporary.resolve("predict.json");
     Path predictions = temporary.resolve("predictions.csv");
-    List<String> predict = List.of("predict", "--data", data.toString());
-    List<String> all = new ArrayList<>(predict);
-    all.addAll(List.of("--batch", "1,3", "--report", report.toString()));
-    all.addAll(List.of("--predictions"));
+    CommandRun answers = onLog("predict", "--data=" + data, "--predictions=" + predictions);
+    assertThat(answers.err()).contains("Answered: 20 of 20");
+    List<String> predict = List.of("model", "benchmark", "--data", data.toString());
 
-    CommandRun newest = onLog(with(all, predictions.toString()));
+    CommandRun newest = onLog(with(predict, "--batch=1,3", "--report=" + report));
     assertThat(newest.err()).isEmpty();
     assertThat(newest.exitCode()).isZero();
     assertThat(newest.out())
@@ -367,7 +366,7 @@ class DemoLogTest {
   private void anExportedModelPredictsAsThatOfTheLog(Path data, String headline) throws Exception {
     Path predictions = temporary.resolve("predictions.csv");
     List<String> predict = new ArrayList<>(List.of("predict", "--data", data.toString()));
-    predict.addAll(List.of("--batch", "1", "--predictions", predictions.toString()));
+    predict.addAll(List.of("--predictions", predictions.toString()));
 
     List<String> expected = Files.readAllLines(predictions);
     Files.delete(predictions);
@@ -378,7 +377,7 @@ class DemoLogTest {
     assertThat(run.out())
         .containsPattern(onnx + " has [0-9.]+ kB, [0-9.]+ % of the dense float32 model .247 kB");
     CommandRun alone = CommandRun.of(with(predict, "--model=" + onnx));
-    assertThat(alone.err()).isEmpty();
+    assertThat(alone.exitCode()).isZero();
     assertThat(Files.readAllLines(predictions)).isEqualTo(expected);
 
     Path c = temporary.resolve("my-digits.c");
@@ -419,12 +418,12 @@ class DemoLogTest {
   /** The accuracy of a file of predictions. */
   private static double accuracy(Path predictions) throws IOException {
     List<String> lines = Files.readAllLines(predictions);
-    assertThat(lines.getFirst()).isEqualTo("image,label,predicted,probability");
+    assertThat(lines.getFirst()).startsWith("image,label,predicted,p_0,p_1,");
     int correct = 0;
     for (int i = 1; i < lines.size(); i++) {
       String[] fields = lines.get(i).split(",");
       assertThat(fields[0]).isEqualTo(String.valueOf(i - 1));
-      assertThat(Double.parseDouble(fields[3])).isBetween(0.1, 1.0);
+      assertThat(Double.parseDouble(fields[3 + Integer.parseInt(fields[2])])).isBetween(0.1, 1.0);
       correct += fields[1].equals(fields[2]) ? 1 : 0;
     }
     return (double) correct / (lines.size() - 1);

@@ -6,5 +6,5 @@ import picocli.CommandLine.Command;
 @Command(
     name = "model",
     mixinStandardHelpOptions = true,
-    subcommands = {ModelCheckCommand.class, ModelExportCommand.class})
+    subcommands = {ModelCheckCommand.class, ModelExportCommand.class, ModelBenchmarkCommand.class})
 public final class ModelCommand {}

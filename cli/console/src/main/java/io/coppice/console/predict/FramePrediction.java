@@ -1,6 +1,6 @@
 package io.coppice.console.predict;
 
-import static io.coppice.console.predict.Prediction.cell;
+import static io.coppice.console.predict.AnswerWriter.cell;
 import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 

@@ -1,125 +1,182 @@
 package io.coppice.console.predict;
 
-import io.coppice.console.common.ProgressLine;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.engine.Network.LayerChoice;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.table.NewRows;
+import io.coppice.learning.data.table.TableSamples;
+import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.kernels.Kernels;
-import io.coppice.learning.training.Predictor;
 import io.coppice.run.user.Figures;
-import io.coppice.run.user.ReportFile;
+import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
-import java.io.PrintWriter;
+import java.io.IOException;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 
-/**
- * Predicts the classes of images with a dense and a pruned model, side by side.
- *
- * @param data at least one image
- * @param leftOut rows of the file that are missing in {@code data}, by position from 0
- * @param err receives the progress on a terminal
- */
-public record Prediction(TrainedModel model, Dataset data, BitSet leftOut, PrintWriter err) {
+/** Answers each row or image of new data, and says which answers deserve less trust. */
+public final class Prediction {
 
-  /** The maximum size of a batch's activations. */
-  private static final long MOST_ACTIVATION_BYTES = 1L << 30;
+  private static final int SHOWN = 10;
+  private static final double[] NO_ANSWER = {};
+
+  private final DataSpec model;
+  private final Dataset data;
+  private final Answers answers;
+  private final Optional<NewRows> rows;
+  private final BitSet answered = new BitSet();
 
   /**
-   * @throws UserError if the images do not fit the model's network
+   * @param path a file or a directory; {@code -} for standard input
+   * @param trainedOn the owner's training data, if they are known
+   * @throws UserError if the data cannot be read, or do not fit the model
    */
-  public Prediction {
-    try {
-      Predictor.checkFits(data, model.architecture());
-    } catch (IllegalArgumentException e) {
-      throw UserError.badInput(e, "--data: " + e.getMessage());
-    }
+  public Prediction(TrainedModel trained, Path path, Optional<Path> trainedOn) throws IOException {
+    model = trained.data();
+    int window =
+        model.columns().isEmpty()
+            ? 1
+            : trained.architecture().stack().input().size() / model.inputs();
+    Function<Path, Dataset> reader =
+        file -> UserError.reading("--data", () -> Datasets.openToPredict(file, window, trainedOn));
+    data = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
+    answers = UserError.reading("--data", () -> new Answers(CompactModel.of(trained), data));
+    rows = TableSamples.of(data).map(table -> new NewRows(table, model));
+    IntStream.range(0, data.size())
+        .filter(i -> !isEmpty(i) && Arrays.stream(answers.values(i)).allMatch(Double::isFinite))
+        .forEach(answered::set);
   }
 
   /**
-   * Predicts, prints the table, and writes the files.
-   *
-   * @param batches the batch sizes
-   * @param predictions the file for the pruned model's predictions with the first batch size
-   * @param out receives the table
-   * @throws UserError if a batch is too large for the images or the memory, or a file cannot be
-   *     written
+   * Readers pass over their input several times, so it goes to a directory that only its owner can
+   * read.
    */
-  public void run(
-      List<Integer> batches, Optional<Path> report, Optional<Path> predictions, PrintWriter out) {
-    batches.forEach(this::checkBatch);
-    List<Comparison> comparisons = new ArrayList<>();
-    List<LayerChoice> choices = List.of();
-    TrainedModel compact = CompactModel.of(model);
-    for (int batch : batches) {
-      try (Predictor dense = model.predictor(batch, KernelPolicy.DENSE);
-          Predictor pruned = compact.predictor(batch, KernelPolicy.USUAL)) {
-        choices = pruned.choices();
-        comparisons.add(compare(dense, pruned));
+  private Dataset readStandardInput(Function<Path, Dataset> reader) throws IOException {
+    byte[] bytes = System.in.readAllBytes();
+    boolean isJson =
+        new String(bytes, 0, Math.min(bytes.length, 100), UTF_8).matches("(?s)[\\s\\[]*\\{.*");
+    Path directory = Files.createTempDirectory("coppice");
+    Path file =
+        directory.resolve(
+            model.columns().isEmpty() ? "stdin" : isJson ? "stdin.jsonl" : "stdin.csv");
+    directory.toFile().deleteOnExit();
+    file.toFile().deleteOnExit();
+    return reader.apply(Files.write(file, bytes));
+  }
+
+  /** A row without values, or an image of one colour. */
+  private boolean isEmpty(int sample) {
+    if (!data.samples().areImages()) {
+      return rows.filter(table -> table.missing(sample) == 1).isPresent();
+    }
+    Dataset images = answers.inputs();
+    float[] pixels = new float[images.imageSize()];
+    images.copySample(sample, pixels, 0);
+    int plane = images.height() * images.width();
+    return IntStream.range(0, pixels.length).allMatch(i -> pixels[i] == pixels[i - i % plane]);
+  }
+
+  private String warning(int sample) {
+    if (!answered.get(sample)) {
+      return isEmpty(sample) ? "empty" : "the model's output is not a number";
+    }
+    return rows.map(table -> String.join("; ", table.doubts(sample))).orElse("");
+  }
+
+  /** Writes all answers, and returns the first ones as a table for people. */
+  public TextTable write(Writer out, boolean isJson) throws IOException {
+    boolean areImages = data.samples().areImages();
+    boolean areWindows = rows.isPresent() && data.width() > 1;
+    List<String> titles = new ArrayList<>(rows.map(NewRows::titles).orElse(List.of()));
+    titles.addFirst(areImages ? "image" : areWindows ? "line" : "row");
+    boolean addsLabel = rows.isEmpty() && answers.labelled().length > 0;
+    if (addsLabel) {
+      titles.add("label");
+    }
+    AnswerWriter writer = new AnswerWriter(out, isJson, titles, model);
+    TextTable first = new TextTable(writer.titles().size(), writer.titles().toArray(String[]::new));
+    // People put the answers beside their table, so each of its rows needs a line.
+    BitSet leftOut = data.leftOutRows();
+    for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
+      List<String> cells;
+      if (leftOut.get(row)) {
+        cells = writer.write(List.of(row + 1), 0, NO_ANSWER, "empty or unreadable");
+      } else {
+        int i = next++;
+        List<Object> keys = new ArrayList<>();
+        keys.add(areImages ? data.name(i) : areWindows ? rows.get().line(i) : row + 1);
+        rows.ifPresent(table -> keys.addAll(table.cells(i)));
+        if (addsLabel) {
+          keys.add(data.className(i));
+        }
+        cells =
+            writer.write(
+                keys,
+                answers.predicted(i),
+                answered.get(i) ? answers.values(i) : NO_ANSWER,
+                warning(i));
+      }
+      if (row < SHOWN) {
+        first.row(cells.toArray());
       }
     }
-    Subject subject = new Subject(model, compact, data, choices, Kernels.best().description());
-    new PredictionTable(out, subject).print(comparisons);
-    report.ifPresent(file -> ReportFile.write(file, PredictionReport.of(subject, comparisons)));
-    predictions.ifPresent(file -> write(comparisons.getFirst().pruned(), file));
+    out.flush();
+    return first;
   }
 
-  private void write(Side answers, Path file) {
-    String emptyLine = data.target().isPresent() ? ",," : ",,,";
-    List<String> lines = new ArrayList<>();
-    lines.add(
-        data.target().isPresent() ? "sample,right,predicted" : "image,label,predicted,probability");
-    // People put the predictions beside their table, so each of its rows needs a line.
-    for (int row = 0, i = 0; i < data.size() || leftOut.get(row); row++) {
-      String name = leftOut.isEmpty() ? data.name(i) : String.valueOf(row);
-      lines.add(cell(name) + (leftOut.get(row) ? emptyLine : line(answers, i++)));
+  /**
+   * What a person should know about the answers as a whole.
+   *
+   * @param tested the model's accuracy on test data, if it is known
+   */
+  public List<String> notes(OptionalDouble tested) {
+    List<String> notes =
+        new ArrayList<>((data.size() < NewRows.LEAST_FOR_DRIFT ? data : answers.inputs()).notes());
+    rows.ifPresent(table -> notes.addAll(table.notes()));
+    notes.add(
+        "Answered: %s of %s, %s of them with a warning."
+            .formatted(
+                Figures.count(answered.cardinality()),
+                Figures.count((long) data.size() + data.leftOutRows().cardinality()),
+                Figures.count(answered.stream().filter(i -> !warning(i).isEmpty()).count())));
+    int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
+    if (labelled.length > 0) {
+      notes.add(
+          "On the %s with a known label: %s."
+              .formatted(Figures.count(labelled.length), answers.score(labelled)));
     }
-    UserError.writing("The predictions", file, part -> Files.write(part, lines));
-  }
-
-  /** The cells after the name of a sample. */
-  private String line(Side answers, int sample) {
-    float predicted = answers.predicted(sample);
-    return data.target()
-        .map(target -> "," + data.className(sample) + "," + (float) target.number(predicted))
-        .orElseGet(
-            () ->
-                String.format(
-                    Locale.ROOT,
-                    ",%s,%s,%.6f",
-                    cell(data.className(sample)),
-                    cell(model.data().classes().get((int) predicted)),
-                    answers.probability(sample)));
-  }
-
-  /** A text as a cell of a CSV file. */
-  static String cell(String text) {
-    return text.matches("[^\",]*") ? text : '"' + text.replace("\"", "\"\"") + '"';
-  }
-
-  private void checkBatch(int batch) {
-    if (batch > data.size()) {
-      throw UserError.badInput("--batch is %d; there are only %d images.", batch, data.size());
+    if (model.target().isEmpty() && 2 * labelled.length > answered.cardinality()) {
+      checkConfidence(labelled, 1 - answers.meanError(labelled), "on these data", notes);
+    } else {
+      tested.ifPresent(
+          accuracy ->
+              checkConfidence(answered.stream().toArray(), accuracy, "on test data", notes));
     }
-    long bytes =
-        Math.multiplyExact(Float.BYTES * model.architecture().stack().activations(), (long) batch);
-    if (batch > 1 && bytes > MOST_ACTIVATION_BYTES) {
-      throw UserError.badInput(
-          "--batch %d needs %s for activations; the maximum is %s.",
-          batch, Figures.bytes(bytes), Figures.bytes(MOST_ACTIVATION_BYTES));
-    }
+    return notes;
   }
 
-  private Comparison compare(Predictor dense, Predictor pruned) {
-    try (ProgressLine line = new ProgressLine(err, "batches of " + dense.batch())) {
-      return new SideBySide(data, dense, pruned, SideBySide.Effort.USUAL, line::show).run();
+  private void checkConfidence(int[] samples, double accuracy, String where, List<String> notes) {
+    double confidence = answers.meanConfidence(samples);
+    if (Math.abs(confidence - accuracy) > Answers.tolerance(samples.length)) {
+      notes.add(
+          "Warning: The answers have a mean probability of %s, but the accuracy %s is %s. The model is too %s, or the data have drifted."
+              .formatted(
+                  Figures.decimals(confidence, 2),
+                  where,
+                  Figures.decimals(accuracy, 2),
+                  confidence > accuracy ? "sure" : "unsure"));
     }
   }
 }

@@ -13,13 +13,12 @@ final class Side {
 
   private final Dataset data;
   private final float[] predicted;
-  private final double[] probabilities;
+
   private final List<Long> nanos = new ArrayList<>();
 
   Side(Dataset data) {
     this.data = data;
     this.predicted = new float[data.size()];
-    this.probabilities = new double[data.size()];
   }
 
   /** Stores the predictions of a batch. */
@@ -29,7 +28,6 @@ final class Side {
         predicted[from + i] = predictor.logit(i, 0);
       } else {
         predicted[from + i] = predictor.predicted(i);
-        probabilities[from + i] = predictor.probability(i, predictor.predicted(i));
       }
     }
   }
@@ -37,11 +35,6 @@ final class Side {
   /** The number of the class that the model predicts, or a scaled number. */
   float predicted(int image) {
     return predicted[image];
-  }
-
-  /** Probability of the predicted class, in [0, 1]. */
-  double probability(int image) {
-    return probabilities[image];
   }
 
   boolean predictsNumbers() {

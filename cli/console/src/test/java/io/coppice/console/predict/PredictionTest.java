@@ -1,96 +1,140 @@
 package io.coppice.console.predict;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Target;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
-import io.coppice.run.user.UserError;
+import java.awt.image.BufferedImage;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.PrintWriter;
+import java.io.InputStream;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalDouble;
+import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Impossible predictions are refused before they start. */
 class PredictionTest {
 
-  private final PrintWriter nowhere = new PrintWriter(new StringWriter());
-  private final BitSet leftOut = new BitSet();
+  private static final List<Feature> COLUMNS =
+      List.of(
+          new Feature.Number("crp", 10, 2, OptionalDouble.empty()),
+          new Feature.Category("oxygen", List.of("None", "mask")));
+  private static final DataSpec TABLE =
+      DataSpec.ofTable(Optional.of("label"), List.of("ill", "well"), COLUMNS);
 
-  private Prediction prediction(Architecture architecture, Dataset data) {
-    Mask full = Mask.full(architecture.layout());
-    float[] parameters = new float[full.layout().size()];
+  @TempDir private Path directory;
+
+  /** Its first output is its first input, and all others are 0. */
+  private static TrainedModel model(DataSpec data, int channels, int height, int width) {
+    Architecture network = new Architecture("logistic", channels, height, width, data.outputs());
+    float[] parameters = new float[network.layout().size()];
+    parameters[0] = 1;
+    Loss loss = data.target().isPresent() ? Loss.SQUARED_ERROR : Loss.SOFTMAX_CROSS_ENTROPY;
+    return new TrainedModel(
+        "any", 0, 0, network, loss, data, Mask.full(network.layout()), parameters, "", List.of());
+  }
+
+  private Prediction of(TrainedModel model, String table) throws IOException {
     return new Prediction(
-        new TrainedModel(
-            "any",
-            0,
-            0,
-            architecture,
-            Loss.SOFTMAX_CROSS_ENTROPY,
-            DataSpec.numbered(architecture.classes()),
-            full,
-            parameters,
-            "",
-            List.of()),
-        data,
-        leftOut,
-        nowhere);
+        model, Files.writeString(directory.resolve("new.csv"), table), Optional.empty());
   }
 
-  private static Dataset blank(int channels, int side, int images) {
-    return Dataset.ofBytes(
-        new Dataset.Shape(channels, side, side, 10),
-        new byte[images * channels * side * side],
-        new int[images]);
+  private Prediction of(String table) throws IOException {
+    return of(model(TABLE, 4, 1, 1), table);
+  }
+
+  private static List<String> lines(Prediction prediction, boolean isJson) throws IOException {
+    StringWriter out = new StringWriter();
+    prediction.write(out, isJson);
+    return out.toString().lines().toList();
   }
 
   @Test
-  void rejectsImagesOfAnotherShape() {
-    assertThatThrownBy(() -> prediction(new Architecture("mlp", 1, 28, 28, 10), blank(3, 32, 1)))
-        .isInstanceOf(UserError.class)
-        .hasMessage(
-            "--data: The network takes images of 1 x 28 x 28 (channels, rows, columns), but the"
-                + " data set has images of 3 x 32 x 32.");
-  }
-
-  /** People put the predictions beside their table. */
-  @Test
-  void rowsThatWereLeftOutGetAnEmptyPrediction(@TempDir Path directory) throws IOException {
-    Path file = directory.resolve("predictions.csv");
-    leftOut.set(1);
-    leftOut.set(3);
-    prediction(new Architecture("mlp", 1, 2, 2, 10), blank(1, 2, 2))
-        .run(List.of(1), Optional.empty(), Optional.of(file), nowhere);
-    assertThat(Files.readAllLines(file))
+  void everyRowKeepsItsIdentifierAndOddOnesAreMarked() throws IOException {
+    Prediction prediction =
+        of("Fall,crp,oxygen\n007,12,None\n\"a,b\",,\n,,\n123456789012,97,mask\n9,high,tube\n,,\n");
+    assertThat(lines(prediction, false))
         .containsExactly(
-            "image,label,predicted,probability",
-            "0,0,0,0.100000",
-            "1,,,",
-            "2,0,0,0.100000",
-            "3,,,");
+            "row,Fall,predicted,p_ill,p_well,warning",
+            "1,007,ill,0.7311,0.2689,",
+            "2,\"a,b\",,,,empty",
+            "3,,,,,empty or unreadable",
+            "4,123456789012,ill,1.0000,0.0000,crp is far from the training data",
+            "5,9,ill,0.5000,0.5000,crp is not a number; oxygen has an unknown word",
+            "6,,,,,empty or unreadable");
+    assertThat(prediction.notes(OptionalDouble.empty()))
+        .contains("Answered: 3 of 6, 2 of them with a warning.")
+        .noneMatch(note -> note.contains("mean"));
   }
 
   @Test
-  void imagesAndMemoryLimitTheBatch() {
-    Prediction mlp = prediction(new Architecture("mlp", 1, 28, 28, 10), blank(1, 28, 5));
-    assertThatThrownBy(() -> mlp.run(List.of(1, 6), Optional.empty(), Optional.empty(), nowhere))
-        .isInstanceOf(UserError.class)
-        .hasMessage("--batch is 6; there are only 5 images.");
+  void standardInputIsReadWithTheGapsOfTheTrainingData() throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), "gaps: [-99]\nignore: [ward]");
+    InputStream before = System.in;
+    System.setIn(
+        new ByteArrayInputStream(
+            "{\"warning\":\"x\",\"crp\":-99,\"oxygen\":\"mask\"}".getBytes(UTF_8)));
+    try {
+      assertThat(
+              lines(
+                  new Prediction(model(TABLE, 4, 1, 1), Path.of("-"), Optional.of(directory)),
+                  true))
+          .containsExactly(
+              "{\"row\":1,\"input_warning\":\"x\",\"predicted\":\"ill\",\"p_ill\":0.5000,\"p_well\":0.5000,\"warning\":null}");
+    } finally {
+      System.setIn(before);
+    }
+  }
 
-    Prediction deep = prediction(new Architecture("vgg11", 3, 32, 32, 10), blank(3, 32, 3000));
-    assertThatThrownBy(() -> deep.run(List.of(3000), Optional.empty(), Optional.empty(), nowhere))
-        .isInstanceOf(UserError.class)
-        .hasMessageStartingWith("--batch 3000 needs ")
-        .hasMessageEndingWith(" GB for activations; the maximum is 1.07 GB.");
+  @Test
+  void theModelTellsTheWindowAndNumbersHaveTheirUnit() throws IOException {
+    DataSpec data =
+        DataSpec.ofTable(Optional.of("days"), List.of(), COLUMNS.subList(0, 1))
+            .predicting(new Target(100, 10, ""));
+    assertThat(
+            lines(
+                of(model(data, 1, 1, 2), "patient,crp\nP1,12\nP2,8\nP1,14\nP2,9\nP1,10\n"), false))
+        .containsExactly(
+            "line,patient,predicted,warning",
+            "new.csv:4,P1,110.0,",
+            "new.csv:6,P1,120.0,",
+            "new.csv:5,P2,90.0,");
+  }
+
+  @Test
+  void driftAndWrongProbabilitiesAreTold() throws IOException {
+    Prediction usual = of("crp,oxygen\n" + "8,mask\n12,None\n".repeat(250));
+    assertThat(usual.notes(OptionalDouble.of(0.7))).noneMatch(note -> note.contains("Warning"));
+    assertThat(usual.notes(OptionalDouble.of(0.67)).getLast()).contains("0.73", "0.67", "too sure");
+    assertThat(
+            of("crp,oxygen,label\n" + "12,mask,ill\n".repeat(99))
+                .notes(OptionalDouble.of(0.73))
+                .toString())
+        .contains("crp from 10 to 12", "accuracy 1.0000", "too unsure");
+  }
+
+  @Test
+  void imagesNeedNoFoldersAndBlankOnesGetNoAnswer() throws IOException {
+    BufferedImage image = new BufferedImage(4, 4, BufferedImage.TYPE_INT_RGB);
+    ImageIO.write(image, "png", directory.resolve("dark.png").toFile());
+    image.setRGB(0, 0, 0xff0000);
+    ImageIO.write(image, "png", directory.resolve("dot.png").toFile());
+    TrainedModel model = model(DataSpec.numbered(2), 3, 4, 4);
+    assertThat(lines(new Prediction(model, directory, Optional.empty()), false))
+        .containsExactly(
+            "image,predicted,p_0,p_1,warning", "dark.png,,,,empty", "dot.png,0,0.7311,0.2689,");
+    assertThat(lines(new Prediction(model, directory.resolve("dot.png"), Optional.empty()), false))
+        .endsWith("dot.png,0,0.7311,0.2689,");
   }
 }

@@ -49,7 +49,7 @@ public final class Evaluator implements AutoCloseable {
   }
 
   /** Samples per batch such that its activations stay within the bound, at least 1. */
-  static int batchSize(LayerStack stack) {
+  public static int batchSize(LayerStack stack) {
     long bounded = MOST_ACTIVATION_BYTES / (Float.BYTES * stack.activations());
     return bounded >= MOST_SAMPLES
         ? MOST_SAMPLES

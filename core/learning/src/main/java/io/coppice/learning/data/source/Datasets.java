@@ -7,10 +7,15 @@ import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.People;
 import io.coppice.learning.data.Timeline;
+import io.coppice.learning.data.image.ImageFile;
+import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.partition.HoldOut;
+import io.coppice.learning.data.table.TableOptions;
 import io.coppice.learning.data.table.TableSamples;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -108,7 +113,7 @@ public final class Datasets {
     return reading(
         path,
         () -> {
-          DataSource source = Formats.at(path, label);
+          DataSource source = Formats.at(path, folder -> TableOptions.in(folder, label));
           if (split == Split.TEST) {
             return source.test().orElse(source.train()).get();
           }
@@ -118,6 +123,29 @@ public final class Datasets {
           return isLabelOpen && source.test().isPresent()
               ? TableSamples.withLabelMissingIn(source.test().get().get(), train)
               : train;
+        });
+  }
+
+  /**
+   * Reads data for a trained model: a single image, or what {@link #open} takes as test data.
+   *
+   * @param window rows of a table that the model takes at once, at least 1
+   * @param trainedOn the owner's training data, whose options count if the new data have none
+   * @throws DataFormatException as {@link #open} does
+   */
+  public static Dataset openToPredict(Path path, int window, Optional<Path> trainedOn) {
+    return reading(
+        path,
+        () -> {
+          ImageFile image = ImageFile.at(path, String.valueOf(path.getFileName()));
+          if (Files.isRegularFile(path) && !Formats.isTable(path) && image.isImage()) {
+            return Images.read(
+                List.of(new Images.Sample(image, "", "", 0)),
+                (_, content) -> new People(1, content));
+          }
+          DataSource source =
+              Formats.at(path, folder -> TableOptions.toPredict(folder, window, trainedOn));
+          return source.test().orElse(source.train()).get();
         });
   }
 
@@ -139,7 +167,8 @@ public final class Datasets {
    */
   public static Parts parts(
       Path path, Optional<String> label, Function<Dataset, Map<String, int[]>> sites) {
-    return reading(path, () -> parts(path, Formats.at(path, label), sites));
+    return reading(
+        path, () -> parts(path, Formats.at(path, folder -> TableOptions.in(folder, label)), sites));
   }
 
   private static Parts parts(

@@ -45,26 +45,29 @@ final class Formats {
   /**
    * Recognises data by the names of files and directories.
    *
-   * @param label the column of a table with the classes; empty if nobody has chosen one
+   * @param optionsIn the options for the tables of a directory
    * @throws DataFormatException if there is no data, or data in several formats
    */
-  static DataSource at(Path path, Optional<String> label) {
+  static DataSource at(Path path, Function<Path, TableOptions> optionsIn) {
     if (Files.isRegularFile(path)) {
-      return ofFile(path, label);
+      return ofFile(path, optionsIn);
     }
     if (!Files.isDirectory(path)) {
       throw new DataFormatException("There is no file or directory " + path + ".");
     }
-    return PublishedData.find(path).orElseGet(() -> ofDirectory(path, label));
+    return PublishedData.find(path).orElseGet(() -> ofDirectory(path, optionsIn));
   }
 
-  private static DataSource ofFile(Path file, Optional<String> label) {
-    String ending = ending(file);
-    if (ending.matches(TABLES + "|" + OTHER_TABLES + "|parquet|xls")) {
-      TableOptions options = TableOptions.in(file.toAbsolutePath().getParent(), label);
+  static boolean isTable(Path file) {
+    return ending(file).matches(TABLES + "|" + OTHER_TABLES + "|parquet|xls");
+  }
+
+  private static DataSource ofFile(Path file, Function<Path, TableOptions> optionsIn) {
+    if (isTable(file)) {
+      TableOptions options = optionsIn.apply(file.toAbsolutePath().getParent());
       return whole(() -> TableReader.read(List.of(file), options, false).build());
     }
-    return switch (ending) {
+    return switch (ending(file)) {
       case "npz" -> NumpyReader.of(NumpyArrays.in(file));
       case "npy" -> NumpyReader.ofSamples(file);
       case "zip", "tar", "tgz", "7z", "rar" ->
@@ -75,12 +78,12 @@ final class Formats {
     };
   }
 
-  private static DataSource ofDirectory(Path directory, Optional<String> label) {
+  private static DataSource ofDirectory(Path directory, Function<Path, TableOptions> optionsIn) {
     ImageFolders images = ImageFolders.in(directory);
     if (images.haveClasses()) {
       return images.source();
     }
-    TableOptions options = TableOptions.in(directory, label);
+    TableOptions options = optionsIn.apply(directory);
     Function<List<Path>, Dataset> tables =
         files -> {
           Table table = TableReader.read(files, options, images.haveImages());
@@ -106,12 +109,15 @@ final class Formats {
     if (found.size() > 1) {
       throw new DataFormatException("%s has data in several formats: name one file.", directory);
     }
-    return found.isEmpty() ? other(directory, children, images, label) : found.getFirst();
+    return found.isEmpty() ? other(directory, children, images, optionsIn) : found.getFirst();
   }
 
   /** What a directory without an obvious format may hold. */
   private static DataSource other(
-      Path directory, List<Path> children, ImageFolders images, Optional<String> label) {
+      Path directory,
+      List<Path> children,
+      ImageFolders images,
+      Function<Path, TableOptions> optionsIn) {
     List<Path> folders = children.stream().filter(Files::isDirectory).toList();
     if (images.haveImages() && !(folders.size() == 1 && hasTable(folders.getFirst()))) {
       return images.source();
@@ -121,7 +127,7 @@ final class Formats {
             .filter(file -> !file.getFileName().toString().matches(NO_DATA))
             .toList();
     if (files.size() == 1) {
-      return ofFile(files.getFirst(), label);
+      return ofFile(files.getFirst(), optionsIn);
     }
     if (files.size() > 1) {
       throw new DataFormatException(
@@ -129,7 +135,7 @@ final class Formats {
           directory, names(files));
     }
     if (folders.size() == 1) { // hubs and archives like one more folder
-      return at(folders.getFirst(), label);
+      return at(folders.getFirst(), optionsIn);
     }
     if (folders.stream().anyMatch(Formats::hasTable)) {
       throw new DataFormatException(

@@ -133,7 +133,7 @@ public final class RunDoubts {
     }
   }
 
-  private static String rounded(double number) {
+  static String rounded(double number) {
     return Notation.plain(Moments.rounded(number, 3));
   }
 }

@@ -122,6 +122,11 @@ public final class Table {
     return List.copyOf(columns.values());
   }
 
+  /** Also those that are ignored or have no name, if all files have them. */
+  List<Column> allColumns() {
+    return all.values().stream().filter(column -> column.size() == rows).toList();
+  }
+
   Optional<Column> find(String title) {
     String name = Notation.composed(title);
     Stream<String> alike = columns.keySet().stream().filter(name::equalsIgnoreCase);

@@ -125,6 +125,38 @@ public record TableOptions(
     }
   }
 
+  /**
+   * The options for new rows in a directory. The model chooses the columns, and each row ends a
+   * window.
+   *
+   * @param trainedOn file or directory whose options say what cells mean, unless the new rows have
+   *     their own
+   * @throws DataFormatException if a file is malformed
+   */
+  public static TableOptions toPredict(Path directory, int window, Optional<Path> trainedOn) {
+    TableOptions own = in(directory, Optional.empty());
+    TableOptions cells =
+        trainedOn
+            .filter(_ -> !Files.exists(directory.resolve(FILE)))
+            .map(path -> Files.isDirectory(path) ? path : path.toAbsolutePath().getParent())
+            .map(folder -> in(folder, Optional.empty()))
+            .orElse(own);
+    return new TableOptions(
+        cells.label,
+        cells.predict,
+        List.of(),
+        window > 1 ? cells.together : own.together,
+        window > 1 ? cells.keep : List.of(),
+        window,
+        1,
+        cells.gaps,
+        cells.ranges,
+        own.encoding,
+        own.separator,
+        own.decimal,
+        own.header);
+  }
+
   private static String problem(JsonMappingException wrong) {
     if (wrong.getPath().isEmpty()) { // from the constructor
       return wrong.getCause().getMessage();

@@ -1,0 +1,97 @@
+package io.coppice.console.predict;
+
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.coppice.learning.data.DataSpec;
+import java.io.IOException;
+import java.io.Writer;
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+
+/** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
+final class AnswerWriter {
+
+  private static final ObjectMapper JSON =
+      JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
+
+  private final Writer out;
+  private final boolean isJson;
+  private final DataSpec model;
+  private final List<String> titles = new ArrayList<>();
+
+  /**
+   * @param out the caller flushes and closes it
+   * @param keys titles of the columns that say what an answer is about
+   */
+  AnswerWriter(Writer out, boolean isJson, List<String> keys, DataSpec model) throws IOException {
+    this.out = out;
+    this.isJson = isJson;
+    this.model = model;
+    titles.add("predicted");
+    model.classes().forEach(name -> titles.add("p_" + name));
+    titles.add("warning");
+    for (int i = 0; i < keys.size(); i++) {
+      String title = keys.get(i);
+      while (titles.contains(title)) {
+        title = "input_" + title;
+      }
+      titles.add(i, title);
+    }
+    if (!isJson) {
+      write(titles);
+    }
+  }
+
+  List<String> titles() {
+    return titles;
+  }
+
+  /**
+   * Writes an answer.
+   *
+   * @param keys a text or a number for each key column
+   * @param predicted number of the class; ignored if the model predicts a number
+   * @param values finite: the probability of each class, or only the predicted number. Empty for no
+   *     answer
+   * @param warning may be empty
+   * @return the cells as text
+   */
+  List<String> write(List<?> keys, int predicted, double[] values, String warning)
+      throws IOException {
+    List<Object> cells = new ArrayList<>(keys);
+    if (values.length > 0 && model.target().isPresent()) {
+      cells.add((float) values[0]);
+    } else if (values.length > 0) {
+      cells.add(model.classes().get(predicted));
+      Arrays.stream(values).forEach(p -> cells.add(BigDecimal.valueOf(Math.round(1e4 * p), 4)));
+    }
+    cells.addAll(Collections.nCopies(titles.size() - 1 - cells.size(), null));
+    cells.add(warning.isEmpty() ? null : warning);
+    return write(cells);
+  }
+
+  private List<String> write(List<?> cells) throws IOException {
+    List<String> texts = cells.stream().map(cell -> Objects.toString(cell, "")).toList();
+    if (isJson) {
+      Map<String, Object> row = new LinkedHashMap<>();
+      cells.forEach(cell -> row.put(titles.get(row.size()), cell));
+      out.write(JSON.writeValueAsString(row) + "\n");
+    } else {
+      out.write(texts.stream().map(AnswerWriter::cell).collect(Collectors.joining(",", "", "\n")));
+    }
+    return texts;
+  }
+
+  /** A text as a cell of a CSV file. */
+  static String cell(String text) {
+    return text.matches("[^\",\r\n]*") ? text : '"' + text.replace("\"", "\"\"") + '"';
+  }
+}

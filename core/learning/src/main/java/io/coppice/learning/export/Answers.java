@@ -1,0 +1,113 @@
+package io.coppice.learning.export;
+
+import static io.coppice.learning.Preconditions.format;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.Predictor;
+import java.util.Arrays;
+import java.util.stream.IntStream;
+
+/** What a model says about each sample of a data set, and how right that is where labels exist. */
+public final class Answers {
+
+  /** Confidence and accuracy of a calibrated model differ by at most this. */
+  private static final double CALIBRATED = 0.05;
+
+  private final Dataset inputs;
+  private final int[] predicted;
+  private final double[][] values;
+
+  /**
+   * @param data as they were read; they need no labels
+   * @throws IllegalArgumentException if they do not fit the model
+   */
+  public Answers(TrainedModel model, Dataset data) {
+    LayerStack stack = model.architecture().stack();
+    inputs = data.fitToPredict(model.data(), stack.input());
+    predicted = new int[inputs.size()];
+    values = new double[inputs.size()][];
+    int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack);
+    try (Predictor predictor = model.predictor(batch, KernelPolicy.USUAL)) {
+      for (int i = 0; i < inputs.size(); i++) {
+        int at = i % batch;
+        if (at == 0) {
+          predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
+          predictor.compute();
+        }
+        predicted[i] = predictor.predicted(at);
+        values[i] =
+            inputs.target().isPresent()
+                ? new double[] {inputs.target().get().number(predictor.logit(at, 0))}
+                : IntStream.range(0, predictor.classes())
+                    .mapToDouble(label -> predictor.probability(at, label))
+                    .toArray();
+      }
+    }
+  }
+
+  /** The samples as the network took them. */
+  public Dataset inputs() {
+    return inputs;
+  }
+
+  /** The number of a sample's predicted class. */
+  public int predicted(int sample) {
+    return predicted[sample];
+  }
+
+  /** The probability of each class, or only the predicted number in its unit. Not copied. */
+  public double[] values(int sample) {
+    return values[sample];
+  }
+
+  /** The probability of the predicted class. */
+  public double confidence(int sample) {
+    return values[sample][predicted[sample]];
+  }
+
+  /** The samples with a label that the model knows. */
+  public int[] labelled() {
+    return IntStream.range(0, inputs.size()).filter(inputs::isKnown).toArray();
+  }
+
+  /**
+   * For a labelled sample: 1 if the class is wrong, else 0. For a number, the absolute error in its
+   * unit.
+   */
+  public double error(int sample) {
+    if (inputs.target().isPresent()) {
+      return Math.abs(values[sample][0] - inputs.target().get().number(inputs.wanted(sample)));
+    }
+    return inputs.isKnown(sample) && predicted[sample] == inputs.label(sample) ? 0 : 1;
+  }
+
+  /** The mean {@link #error} of labelled samples; NaN without any. */
+  public double meanError(int[] samples) {
+    return Arrays.stream(samples).mapToDouble(this::error).average().orElse(Double.NaN);
+  }
+
+  /** The mean {@link #confidence}; NaN without samples. */
+  public double meanConfidence(int[] samples) {
+    return Arrays.stream(samples).mapToDouble(this::confidence).average().orElse(Double.NaN);
+  }
+
+  /**
+   * By how much mean confidence and accuracy may differ: 0.05, or two standard errors of few
+   * samples.
+   */
+  public static double tolerance(int samples) {
+    return Math.max(CALIBRATED, 1 / Math.sqrt(samples));
+  }
+
+  /** How good the answers to labelled samples are, such as {@code accuracy 0.9485}. */
+  public String score(int[] samples) {
+    return inputs.target().isPresent()
+        ? format("mean absolute error %s", Notation.plain(Moments.rounded(meanError(samples), 4)))
+        : format("accuracy %.4f", 1 - meanError(samples));
+  }
+}
