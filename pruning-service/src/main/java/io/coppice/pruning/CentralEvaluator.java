@@ -2,6 +2,7 @@ package io.coppice.pruning;
 
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
@@ -12,8 +13,8 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
-import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
+import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.view.Verdict;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
@@ -86,7 +87,13 @@ final class CentralEvaluator extends RunWorker {
 
   @Override
   RunFollower follow() {
-    return new RunFollower(log, run, FoldDetail.MODEL, this);
+    Start start = lacksStart() ? Start.INITIAL_MODEL : Start.NEWEST_CHECKPOINT;
+    return new RunFollower(log, run, FoldDetail.MODEL, start, this);
+  }
+
+  /** Rounds are compared with the model that the run began with, even if they were faster. */
+  private boolean lacksStart() {
+    return evaluated.isEmpty() && run.firstRound() == 0 && run.isEvaluated(-1);
   }
 
   /**
@@ -129,16 +136,14 @@ final class CentralEvaluator extends RunWorker {
       return;
     }
     try (RunContext _ = RunContext.of(run.id(), round)) {
-      evaluate(round);
+      evaluate(round, follower.fold().parameters(), follower.fold().mask());
     }
   }
 
-  private void evaluate(int round) {
-    ModelFold fold = follower.fold();
+  private void evaluate(int round, float[] parameters, Mask mask) {
     long start = System.nanoTime();
-    Evaluation result = evaluator.evaluate(fold.parameters(), fold.mask(), test);
-    RoundEvaluated event =
-        EvaluationRecords.toLog(run, round, NAME, result, fold.mask().density(), start);
+    Evaluation result = evaluator.evaluate(parameters, mask, test);
+    RoundEvaluated event = EvaluationRecords.toLog(run, round, NAME, result, mask.density(), start);
     writer.begin();
     writer.sendMetric(log.serdes(), event);
     // In the same transaction: a successor that finds the evaluation need not ask again.
@@ -159,6 +164,10 @@ final class CentralEvaluator extends RunWorker {
 
   @Override
   public void folded(FoldedRound round) {
+    if (round.round() == 0 && lacksStart()) {
+      evaluated.add(-1);
+      evaluate(-1, round.before(), round.mask());
+    }
     evaluateIfDue(round.round());
   }
 }

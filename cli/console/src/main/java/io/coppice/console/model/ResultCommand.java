@@ -22,6 +22,7 @@ import io.coppice.run.model.RunModels;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import java.io.IOException;
@@ -86,16 +87,17 @@ public final class ResultCommand extends Subcommand {
       }
       if (!run.isComputable()) {
         explainWeights(view, best, directory.resolve("proof"));
+        assess(view);
         return;
       }
       TrainedModel model = LoggedModel.find(open, run, best.map(RoundProgress::round));
       Path file = directory.resolve("model.onnx");
       OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), file);
       out.printf(
-          "%s: the best %smodel, after round %d%s, density %s.%n",
+          "%s: the best %smodel, %s%s, density %s.%n",
           file,
           model.mask().density() < 1 ? "pruned " : "",
-          model.round(),
+          model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           verdict(best),
           Figures.decimals(model.mask().density(), 4));
       out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
@@ -106,7 +108,17 @@ public final class ResultCommand extends Subcommand {
                   data,
                   LoggedModel.score(model, samples),
                   Figures.count(samples.size(), "sample")));
+      assess(view);
     }
+  }
+
+  /** Has the last word. A useless model fails the command, so that no script installs it. */
+  private void assess(RunView view) {
+    Assessment assessment = Assessment.of(view);
+    if (assessment.level() == Assessment.Level.USELESS) {
+      throw UserError.failed("%s", assessment.text());
+    }
+    assessment.line().ifPresent(out::println);
   }
 
   private static String verdict(Optional<RoundProgress> best) {

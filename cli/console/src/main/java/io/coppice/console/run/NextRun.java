@@ -19,6 +19,7 @@ import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.Verdict;
@@ -42,6 +43,10 @@ import java.util.stream.IntStream;
 final class NextRun {
 
   private final List<RunView> all;
+
+  /** Gives the settings, even if it is skipped: its privacy must not get lost. */
+  private final RunView previous;
+
   private final RunDefinition earlier;
   private final RoundProgress round;
   private final EarlierRound link;
@@ -54,7 +59,15 @@ final class NextRun {
     all = RunView.of(log, log.runs());
     Optional<EarlierRound> taken =
         id.flatMap(_ -> log.find(id)).flatMap(RunDefinition::continuesFrom);
-    RunView view = Continuation.find(from, all, taken.map(EarlierRound::getRun));
+    List<RunView> older =
+        all.stream().takeWhile(one -> !id.equals(Optional.of(one.run().id()))).toList();
+    previous = Continuation.find(from, older, taken.map(EarlierRound::getRun));
+    RunView view =
+        taken
+            .map(EarlierRound::getRun)
+            .filter(_ -> Continuation.isLast(from))
+            .map(same -> Continuation.named(same, all))
+            .orElseGet(() -> Continuation.source(from, older, previous));
     earlier = view.run();
     if (!earlier.algorithm().trainsNetwork()) {
       throw UserError.failed("Run %s has no model: try --from last.", earlier.id());
@@ -65,7 +78,7 @@ final class NextRun {
     round =
         taken
             .flatMap(same -> view.round(same.getRound()))
-            .or(view::bestRound)
+            .or(view::bestTrainedRound)
             .or(view::newestClosedRound)
             .orElseThrow(
                 () -> UserError.failed("Run %s has no model: try --from last.", earlier.id()));
@@ -86,7 +99,7 @@ final class NextRun {
   }
 
   String earlierId() {
-    return earlier.id();
+    return previous.run().id();
   }
 
   /**
@@ -96,7 +109,7 @@ final class NextRun {
    */
   String id(Set<String> lost, Consumer<String> notes) {
     String stem =
-        earlier.id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
+        previous.run().id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
     int number =
         1
             + all.stream()
@@ -122,6 +135,10 @@ final class NextRun {
     if (draft.text("model.file").isPresent()) {
       throw UserError.badInput("--from and model.file both give the network: leave one out.");
     }
+    Assessment assessment = Assessment.of(previous);
+    if (assessment.isWarning()) {
+      out.printf("Warning about run %s: %s%n", previous.run().id(), assessment.text());
+    }
     out.printf("Continues from run %s, after round %d.%n", earlier.id(), round.round());
     List<String> found =
         data.map(path -> UserError.reading("--data", () -> test(path, out))).orElse(List.of());
@@ -129,7 +146,7 @@ final class NextRun {
     return explained(
         () ->
             Continuation.network(
-                Continuation.settings(draft, earlier, inCoalition),
+                Continuation.settings(draft, previous.run(), inCoalition),
                 earlier,
                 link,
                 trained.mask(),

@@ -5,6 +5,7 @@ import io.coppice.page.terminal.RunDisplay;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Shell;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
@@ -42,6 +43,7 @@ final class RunWatchCommand extends Subcommand {
       RunDisplay.watch(view, stop::isGiven, out);
       if (view.finished().isPresent()) {
         out.printf("Run %s is finished.%n", run.id());
+        Assessment.of(view).line().ifPresent(out::println);
       } else if (view.standing() == RunView.Standing.VOID) {
         RunStatus status = RunStatus.of(view);
         out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());

@@ -6,6 +6,7 @@ import static io.coppice.run.user.Figures.decimals;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.TextTable;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -66,6 +67,7 @@ public record StatusText(PrintWriter out) {
   public void print(RunView run, Optional<OpenRound> open, Instant now) {
     RunStatus status = RunStatus.of(run);
     out.println("Run %s %s. %s".formatted(run.run().id(), status.doing(), status.next()).strip());
+    Assessment.of(run).line().ifPresent(out::println);
     out.println();
     SettingsText.description(run.run().definition()).forEach(this::line);
     run.protection().promise().forEach(sentence -> line("noise", sentence));

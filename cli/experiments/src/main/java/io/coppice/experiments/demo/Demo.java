@@ -18,6 +18,7 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.Protection;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Failures;
@@ -162,7 +163,7 @@ public record Demo(
         json.set("sites", sites.json());
       }
       report.ifPresent(file -> ReportFile.write(file, json));
-      printCommands(defined, statistics.isPresent());
+      printCommands(defined, statistics.isPresent(), Assessment.of(view));
     }
   }
 
@@ -206,7 +207,7 @@ public record Demo(
     out.flush();
   }
 
-  private void printCommands(RunDefinition run, boolean hasStatistics) {
+  private void printCommands(RunDefinition run, boolean hasStatistics, Assessment assessment) {
     say(
         "%nThe log is in %s (%s). To read it:",
         directory, Figures.bytes(DiskSpace.used(directory)));
@@ -218,6 +219,14 @@ public record Demo(
     say("  %s serve --dir %s     (a broker for your own tools)", coppice, dir);
     if (hasStatistics) {
       say("  %s statistics --dir %s     (quartiles and shares)", coppice, dir);
+    }
+    assessment.line().ifPresent(line -> say("%n%s", line));
+    if (assessment.level() == Assessment.Level.USELESS) {
+      return;
+    }
+    if (assessment.level() != Assessment.Level.FINE) {
+      say("  %s result --dir %s     (the best model)", coppice, dir);
+      return;
     }
     say("%nTo use the model:");
     say("  %s predict --dir %s --data NEW-DATA --predictions answers.csv", coppice, dir);

@@ -97,6 +97,34 @@ public record ClassMetrics(
         .findFirst();
   }
 
+  /**
+   * Whether answers or ranking depend on the right class: by Cohen's kappa, or by the AUC. Accuracy
+   * cannot tell where a class is rare. Needs samples of two classes.
+   *
+   * @param errors standard errors that count as chance. They are those of independent answers:
+   *     Fleiss, Cohen and Everitt (1969), and Mann and Whitney (1947)
+   */
+  public boolean beatsChance(double errors) {
+    double all = sum(samples);
+    double expected = 0;
+    double skew = 0;
+    for (int c = 0; c < samples.size(); c++) {
+      double said = predicted.get(c) / all;
+      expected += share(c) * said;
+      skew += share(c) * said * (share(c) + said);
+    }
+    double kappa = (accuracy() - expected) / (1 - expected);
+    double variance = Math.max(0, expected + expected * expected - skew) / all;
+    double pairs = samples.getFirst() * (all - samples.getFirst());
+    return isSkill(kappa, errors * Math.sqrt(variance) / (1 - expected))
+        || isSkill(2 * auc.orElse(0.5) - 1, errors * Math.sqrt((all + 1) / (3 * pairs)));
+  }
+
+  /** Skill is 0 for guesses and at most 1. A high one counts even if the samples are too few. */
+  private static boolean isSkill(double skill, double chance) {
+    return skill > Math.clamp(chance, 0.05, 0.5);
+  }
+
   /** The answers on both test sets. The area under their common curve is unknown. */
   public ClassMetrics plus(ClassMetrics other) {
     return new ClassMetrics(

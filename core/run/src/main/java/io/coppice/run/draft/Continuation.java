@@ -10,6 +10,7 @@ import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
@@ -47,11 +48,20 @@ public final class Continuation {
 
   private Continuation() {}
 
-  /** The runs from which any series would continue, or an unfinished run does. */
+  /**
+   * The runs from which any series would continue, or an unfinished run does. A skipped run begins
+   * no series.
+   */
   public static Set<String> needed(List<RunView> all) {
     Set<String> needed = new TreeSet<>();
     for (RunView view : all) {
-      newest(series(view, all)).ifPresent(last -> needed.add(last.run().id()));
+      List<RunView> series = series(view, all);
+      newest(series)
+          .map(last -> withBestModel(last, series))
+          .filter(
+              kept ->
+                  !kept.equals(view) || series.size() > 1 || withBestModel(view, all).equals(view))
+          .ifPresent(kept -> needed.add(kept.run().id()));
       if (view.finished().isEmpty()) {
         view.run().continuesFrom().ifPresent(from -> needed.add(from.getRun()));
       }
@@ -81,22 +91,53 @@ public final class Continuation {
   }
 
   /**
-   * The run that {@code --from} means.
+   * The run that {@code --from} means. The new run takes over its settings.
    *
    * @param name an id, {@code last}, or {@code last:} and an id
    * @param taken what an earlier call of the same command has chosen
    * @throws UserError if there is none, or its series has an unfinished run
    */
   public static RunView find(String name, List<RunView> all, Optional<String> taken) {
-    if (!name.equals(LAST) && !name.startsWith(LAST + ":")) {
-      return named(name, all);
+    List<RunView> among = among(name, all);
+    if (!isLast(name)) {
+      return among.getFirst();
     }
-    List<RunView> among =
-        name.equals(LAST) ? all : series(named(name.substring(LAST.length() + 1), all), all);
     return among.stream()
         .filter(view -> taken.equals(Optional.of(view.run().id())))
         .findFirst()
+        .flatMap(same -> newest(series(same, among)))
         .orElseGet(() -> last(among));
+  }
+
+  /** The run that gives the model: {@code last} skips a run that has only made it worse. */
+  public static RunView source(String name, List<RunView> all, RunView found) {
+    return withBestModel(found, among(name, all));
+  }
+
+  private static RunView withBestModel(RunView view, List<RunView> among) {
+    Assessment.Level level = Assessment.of(view).level();
+    boolean isInVain =
+        level == Assessment.Level.USELESS
+            || (level == Assessment.Level.WORSE
+                && view.bestRound().filter(best -> best.round() < 0).isPresent());
+    Optional<String> before = view.run().continuesFrom().map(EarlierRound::getRun);
+    return among.stream()
+        .filter(other -> isInVain && before.equals(Optional.of(other.run().id())))
+        .filter(other -> !other.isArchived())
+        .findFirst()
+        .orElse(view);
+  }
+
+  /** Whether {@code --from} leaves the choice of the run to Coppice. */
+  public static boolean isLast(String name) {
+    return name.equals(LAST) || name.startsWith(LAST + ":");
+  }
+
+  private static List<RunView> among(String name, List<RunView> all) {
+    if (!isLast(name)) {
+      return List.of(named(name, all));
+    }
+    return name.equals(LAST) ? all : series(named(name.substring(LAST.length() + 1), all), all);
   }
 
   private static RunView last(List<RunView> among) {
@@ -117,7 +158,8 @@ public final class Continuation {
         () -> UserError.failed("There is no model to continue from: start without --from."));
   }
 
-  private static RunView named(String id, List<RunView> all) {
+  /** The run with an id. Throws a {@link UserError} if there is none. */
+  public static RunView named(String id, List<RunView> all) {
     return all.stream()
         .filter(view -> view.run().id().equals(id))
         .findFirst()

@@ -32,6 +32,10 @@ public final class RunJson {
             .put("definedAt", Instant.ofEpochMilli(run.run().since()).toString());
     run.earlyEnd().ifPresent(end -> node.set("finishedEarly", of(end)));
     node.setAll(JSON.<ObjectNode>valueToTree(RunStatus.of(run)));
+    Assessment assessment = Assessment.of(run);
+    if (!assessment.text().isEmpty()) {
+      node.put(assessment.isWarning() ? "warning" : "note", assessment.text());
+    }
     run.spent()
         .ifPresent(
             spent ->

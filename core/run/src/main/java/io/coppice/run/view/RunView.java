@@ -20,6 +20,7 @@ import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
@@ -95,6 +96,7 @@ public final class RunView implements AutoCloseable {
   }
 
   private final RunDefinition run;
+  private final Supplier<List<RunDefinition>> all;
   private final Protection protection;
   private final RunRecords records;
   private final LogReader reader;
@@ -154,6 +156,7 @@ public final class RunView implements AutoCloseable {
   public RunView(
       LogSerdes serdes, RunDefinition run, LogReader reader, Supplier<List<RunDefinition>> all) {
     this.run = run;
+    this.all = all;
     this.protection = Protection.of(run, all);
     this.cost = run.cost();
     this.slow = new SlowAgents(run);
@@ -604,13 +607,53 @@ public final class RunView implements AutoCloseable {
   }
 
   /**
+   * The model to use: that of {@link #bestTrainedRound}, or as round -1 the one that the run began
+   * with, if that is better. Empty if no round was evaluated.
+   */
+  public Optional<RoundProgress> bestRound() {
+    return bestTrainedRound().map(best -> startIfBetter(best.verdict().orElseThrow()).orElse(best));
+  }
+
+  private Optional<RoundProgress> startIfBetter(Verdict trained) {
+    MaskSize mask = masks.get(0);
+    return comparableStart()
+        .filter(
+            start ->
+                trained.isWorseThan(start) || (isSmall(mask) && start.score() > trained.score()))
+        .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
+  }
+
+  /** On the model that the run began with, unless the run was to make it smaller. */
+  Optional<Verdict> comparableStart() {
+    return firstVerdict()
+        .filter(_ -> run.firstRound() == 0 && masks.containsKey(0))
+        .filter(_ -> isSmall(masks.get(0)) || cutsAgain());
+  }
+
+  /** Such a run lets units grow again, only to end with the size of the earlier model. */
+  private boolean cutsAgain() {
+    Double cost = run.definition().getPruning().getTargetCost();
+    Optional<String> earlier = run.continuesFrom().map(EarlierRound::getRun);
+    return cost != null
+        && earlier.isPresent()
+        && all.get().stream()
+            .filter(other -> other.id().equals(earlier.get()))
+            .map(other -> other.definition().getPruning().getTargetCost())
+            .anyMatch(before -> before != null && before <= LARGER * cost);
+  }
+
+  private boolean isSmall(MaskSize mask) {
+    return mask.density()
+        <= LARGER * newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
+  }
+
+  /**
    * The round with the best accuracy, the latest of equals; empty if none was evaluated. Models
    * from before the pruning do not count, as they are larger than what the run is for.
    */
-  public Optional<RoundProgress> bestRound() {
-    double density = LARGER * newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
+  public Optional<RoundProgress> bestTrainedRound() {
     return rounds().stream()
-        .filter(round -> round.mask().density() <= density && round.verdict().isPresent())
+        .filter(round -> isSmall(round.mask()) && round.verdict().isPresent())
         .max(
             Comparator.<RoundProgress>comparingDouble(round -> round.verdict().get().score())
                 .thenComparingDouble(round -> -round.verdict().get().loss())

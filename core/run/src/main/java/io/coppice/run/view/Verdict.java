@@ -15,6 +15,7 @@ import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -29,6 +30,18 @@ public final class Verdict {
 
   /** The recall of more classes would not fit on a line. */
   private static final int MOST_CLASSES = 10;
+
+  /** A difference of up to so many standard errors counts as chance. */
+  private static final double CHANCE = 2;
+
+  /** Smaller differences of scores do not matter, however many samples prove them. */
+  private static final double NEGLIGIBLE = 0.01;
+
+  /** Share by which the loss may rise, because longer training makes a model too sure. */
+  private static final double HARMLESS_RISE = 0.15;
+
+  /** Times the loss of guessing. Accurate models with noise reach about half of that. */
+  private static final double DIVERGED = 4;
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -160,6 +173,69 @@ public final class Verdict {
       case NumberMetrics _ -> "R²";
       case null, default -> "accuracy";
     };
+  }
+
+  int samples() {
+    return evaluated.getSamples();
+  }
+
+  /**
+   * Whether this model is worse than another one on the same test data, by more than chance. On few
+   * samples the loss shows that sooner than the score. But noise raises the loss of good models,
+   * too.
+   */
+  boolean isWorseThan(Verdict other) {
+    double fall = other.score() - score();
+    double harmless = Math.max(HARMLESS_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
+    return fall > Math.max(NEGLIGIBLE, CHANCE * other.standardError())
+        || (!(fall < 0) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
+  }
+
+  /** Whether the loss is far above that of giving all classes the same probability. */
+  boolean hasDiverged() {
+    return run.isComputable()
+        && answers instanceof ClassMetrics classes
+        && loss() > DIVERGED * Math.log(Math.max(2, classes.samples().size()));
+  }
+
+  /** Of the score. Errors of predicted numbers are taken to be normal. */
+  private double standardError() {
+    return switch (answers) {
+      case NumberMetrics _ -> (1 - score()) * Math.sqrt(2.0 / samples());
+      case ClassMetrics classes when classes.rare().isPresent() -> {
+        DoubleSummaryStatistics variances =
+            IntStream.range(0, classes.samples().size())
+                .filter(c -> classes.recall(c).isPresent())
+                .mapToDouble(
+                    c -> variance(classes.recall(c).orElseThrow(), classes.samples().get(c)))
+                .summaryStatistics();
+        yield Math.sqrt(variances.getSum()) / variances.getCount();
+      }
+      case null, default -> Math.sqrt(variance(score(), samples()));
+    };
+  }
+
+  /** Of a share, after Agresti and Coull (1998): it is not 0 if all answers are right. */
+  private static double variance(double share, int samples) {
+    double smoothed = (share * samples + 2) / (samples + 4.0);
+    return smoothed * (1 - smoothed) / (samples + 4.0);
+  }
+
+  /**
+   * Whether answers that ignore the input would do as well. False if the record cannot tell.
+   *
+   * @param tried of how many models this is the best
+   */
+  boolean isGuessing(long tried) {
+    double errors = Math.sqrt(CHANCE * CHANCE + 2 * Math.log(Math.max(1, tried)));
+    return !Double.isFinite(loss())
+        || switch (answers) {
+          case NumberMetrics numbers ->
+              numbers.squaredError() > (1 - NEGLIGIBLE) * numbers.squaredOffset();
+          case ClassMetrics classes ->
+              classes.share(classes.largest()) < 1 && !classes.beatsChance(errors);
+          case null -> false;
+        };
   }
 
   /** All figures as one line. */

@@ -4,13 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
+import io.coppice.run.draft.Continuation;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentPresent;
@@ -20,6 +23,7 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DataDefinition;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
@@ -28,6 +32,7 @@ import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RecordSerde;
+import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
@@ -41,6 +46,7 @@ import java.security.PrivateKey;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -186,6 +192,91 @@ class RunViewTest {
     assertThat(view.bestRound()).map(RoundProgress::round).contains(1);
   }
 
+  /** On 100 samples of each of two classes. */
+  private static Evaluation right(int first, int second, double loss) {
+    List<Integer> said = List.of(first + 100 - second, second + 100 - first);
+    return new Evaluation(
+        new ClassMetrics(List.of(100, 100), said, List.of(first, second), OptionalDouble.empty()),
+        loss,
+        200);
+  }
+
+  /** A finished run. If it continues another one, the first evaluation is that before round 0. */
+  private RunView finished(String id, RunView earlier, Evaluation... evaluations) {
+    int first = earlier == null ? 0 : -1;
+    TrainingRun.Builder definition =
+        Definitions.run(id)
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
+            .setRounds(evaluations.length + first);
+    if (earlier != null) {
+      EarlierRound from = new EarlierRound(earlier.run().id(), 0, ByteBuffer.allocate(32));
+      definition.setModel(
+          ContinuedModel.toLog(earlier.run(), from, 2, _ -> earlier.run().initialParameters()));
+    }
+    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    for (String agent : List.of("a", "b")) {
+      ledger(
+          view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
+    }
+    MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
+    mask.setRunId(id);
+    mask.setDigest(ContentDigest.of(mask));
+    take(view, Topic.MASKS, serdes.masks, mask);
+    for (int round = first; round <= run.lastRound(); round++) {
+      if (round >= 0) {
+        ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
+        close(view, run, state, mask, round);
+      }
+      RoundEvaluated event =
+          EvaluationRecords.toLog(run, round, "evaluator", evaluations[round - first], 1, 0);
+      take(view, Topic.METRICS, serdes.metrics, new MetricEntry(id, event));
+    }
+    ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
+    return view;
+  }
+
+  @Test
+  void aBadMonthIsNamedAndSkipped() {
+    RunView good = finished("good", null, right(83, 83, 0.41));
+    RunView bad = finished("bad", good, right(83, 83, 0.41), right(80, 80, 0.51));
+    List<RunView> all = List.of(good, bad);
+
+    assertThat(bad.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(RunJson.of(bad).get("warning").asText())
+        .startsWith("The run made the model worse: accuracy from 0.8300 to 0.8000");
+    assertThat(Continuation.find("last", all, Optional.of("good"))).as("settings").isSameAs(bad);
+    assertThat(Continuation.source("last", all, bad)).isSameAs(good);
+    assertThat(Continuation.source("bad", all, bad)).isSameAs(bad);
+    assertThat(Continuation.needed(all)).containsExactly("good");
+  }
+
+  @Test
+  void aFallByChanceKeepsTheFirstModelWithoutAWarning() {
+    RunView good = finished("good", null, right(83, 83, 0.41));
+    RunView next = finished("next", good, right(83, 83, 0.41), right(80, 80, 0.42));
+
+    assertThat(next.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(Assessment.of(next).level()).isEqualTo(Assessment.Level.NO_GAIN);
+    assertThat(Continuation.source("last", List.of(good, next), next)).isSameAs(next);
+  }
+
+  private String level(Evaluation... evaluations) {
+    return Assessment.of(finished("run", null, evaluations)).level().name();
+  }
+
+  @Test
+  void theEndOfARunIsComparedWithGuessing() {
+    assertThat(level(right(100, 0, 0.7))).isEqualTo("USELESS");
+    assertThat(level(right(55, 55, 0.7))).as("luck").isEqualTo("USELESS");
+    assertThat(level(right(50, 50, 0.7), right(62, 62, 0.7))).isEqualTo("FINE");
+    assertThat(level(right(90, 90, 0.3), right(50, 50, 0.7))).isEqualTo("WORSE");
+    assertThat(level(right(70, 70, 30))).isEqualTo("WORSE");
+  }
+
   private void close(
       RunView view, RunDefinition run, RunState state, MaskPublished mask, int round) {
     List<Contributor> contributors =
@@ -207,13 +298,13 @@ class RunViewTest {
   }
 
   private void ledger(RunView view, RunState state, Object event) {
-    LedgerEntry entry = new LedgerEntry("run", event);
+    LedgerEntry entry = new LedgerEntry(view.run().id(), event);
     state.apply(entry);
     take(view, Topic.ROUNDS, serdes.rounds, entry);
   }
 
   private <T extends SpecificRecord> void take(
       RunView view, Topic topic, RecordSerde<T> serde, T record) {
-    view.take(new Entry(topic, 0, 0, 0, "run", serde.serialize(topic.suffix(), record)));
+    view.take(new Entry(topic, 0, 0, 0, view.run().id(), serde.serialize(topic.suffix(), record)));
   }
 }

@@ -119,6 +119,33 @@ class VerdictTest {
     assertThat(json(new Verdict(run, onlyLoss)).has("score")).isFalse();
   }
 
+  private static boolean guesses(Metrics answers) {
+    return new Verdict(CLASSES, evaluated(CLASSES, answers)).isGuessing(1);
+  }
+
+  @Test
+  void aRareClassThatIsNeverTheAnswerMayStillBeRankedWell() {
+    for (double auc : List.of(0.55, 0.8)) {
+      Metrics answers =
+          new ClassMetrics(
+              List.of(980, 20), List.of(1000, 0), List.of(980, 0), OptionalDouble.of(auc));
+      assertThat(guesses(answers)).isEqualTo(auc < 0.6);
+    }
+  }
+
+  @Test
+  void fewSamplesAccuseNoGoodModel() {
+    for (List<Integer> all : List.of(List.of(2, 1), List.of(9, 0))) {
+      assertThat(guesses(new ClassMetrics(all, all, all, OptionalDouble.empty()))).isFalse();
+    }
+  }
+
+  @Test
+  void numbersAreComparedWithTheMean() {
+    assertThat(guesses(NUMBERS)).isFalse();
+    assertThat(guesses(new NumberMetrics(80, 80, 9_990, 0, 10_000))).isTrue();
+  }
+
   @Test
   void olderRecordsOnlyHaveAccuracy() {
     RoundEvaluated old = new RoundEvaluated(3, "evaluator", 10, 0.9, 0.25, 1.0, 0.1, null);
