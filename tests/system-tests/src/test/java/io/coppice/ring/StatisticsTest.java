@@ -71,7 +71,8 @@ class StatisticsTest extends CoalitionStory {
   private void newStatisticsAreNoModel() {
     assertThat(operator.run("statistics", "study", "--data", "north.csv"))
         .contains("300 rows", "Not counted: patient_id");
-    assertThat(command("result --out", operator.file("result")))
+    // Nothing in the test data predicts the label, so the command may also call the model useless.
+    assertThat(attempt("result --out", operator.file("result")).out())
         .contains("Run heart-1 is verified");
     assertThat(attempt("run start --from study").err()).contains("has no model");
     assertThat(start("--from last")).contains("from run heart-1,").doesNotContain("statistics");
