@@ -1,19 +1,23 @@
 package io.coppice.console.model;
 
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.predict.FramePrediction;
 import io.coppice.console.predict.Prediction;
+import io.coppice.console.predict.VideoPrediction;
+import io.coppice.console.predict.VideoSource;
 import io.coppice.run.user.UserError;
+import io.coppice.service.StopSignal;
+import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.function.BooleanSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code coppice predict}: answers new rows or images with a model. */
+/** {@code coppice predict}: answers new rows, images or a video with a model. */
 @Command(name = "predict", mixinStandardHelpOptions = true, sortOptions = false)
 public final class PredictCommand extends Subcommand {
 
@@ -22,11 +26,8 @@ public final class PredictCommand extends Subcommand {
   @Option(names = "--data", paramLabel = "PATH")
   private Path data;
 
-  @Option(names = "--frames", paramLabel = "FOLDER")
-  private String frames;
-
-  @Option(names = "--images", paramLabel = "N")
-  private Integer images;
+  @Option(names = "--video", paramLabel = "SOURCE")
+  private String video;
 
   @Option(names = "--predictions", paramLabel = "FILE")
   private Path predictions;
@@ -36,36 +37,54 @@ public final class PredictCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
-    UserError.checkAtLeast("--images", images, 1);
+
     if (predictions != null) {
       UserError.checkWritable("--predictions", predictions);
       json |= predictions.toString().matches("(?i).*\\.(jsonl?|ndjson)");
     }
-    if ((data == null) == (frames == null)) {
+    if ((data == null) == (video == null)) {
       throw UserError.badInput(
-          "Name the new data with either --data or --frames; 'coppice model benchmark' measures speed.");
+          "Name the new data with either --data or --video; 'coppice model benchmark' measures"
+              + " speed.");
     }
-    if (frames != null) {
-      new FramePrediction(chosen.read(), out, FramePrediction.USUAL_WARM_UP)
-          .run(
-              frames,
-              images == null ? Integer.MAX_VALUE : images,
-              Optional.ofNullable(predictions));
+    if (video != null) {
+      answerVideo();
     } else {
       answerData();
     }
   }
 
-  private void answerData() throws Exception {
-    if (images != null) {
-      throw UserError.badInput("--images is only for --frames.");
+  private void answerVideo() throws Exception {
+    VideoSource source = VideoSource.of(video, System.getProperty("os.name"));
+    if (!source.isLive()) {
+      checkNotOverwritten(Path.of(video));
     }
+    boolean printsRows = json && predictions == null;
+    try (VideoPrediction prediction =
+            new VideoPrediction(chosen.read(), source, printsRows ? err : out, err);
+        Writer file =
+            predictions == null ? Writer.nullWriter() : Files.newBufferedWriter(predictions);
+        StopSignal stop = new StopSignal(() -> {}, 10)) {
+      // A camera never ends, so it must notice when the program after a pipe is gone.
+      BooleanSupplier isStopped = () -> stop.isGiven() || System.out.checkError();
+      prediction.run(printsRows ? out : file, json, VideoPrediction.SILENCE, isStopped);
+    }
+  }
+
+  private void checkNotOverwritten(Path input) throws IOException {
     if (predictions != null
         && Files.exists(predictions)
-        && Files.exists(data)
-        && Files.isSameFile(data, predictions)) {
-      throw UserError.badInput("--predictions would overwrite %s; name another file.", data);
+        && Files.exists(input)
+        && Files.isSameFile(input, predictions)) {
+      throw UserError.badInput("--predictions would overwrite %s; name another file.", input);
     }
+  }
+
+  private void answerData() throws Exception {
+    if (VideoSource.isMeant(data.toString())) {
+      throw UserError.badInput("--data takes tables and images; name a video with --video.");
+    }
+    checkNotOverwritten(data);
     Prediction prediction = new Prediction(chosen.read(), data, Optional.empty());
     if (predictions == null) {
       prediction.write(out, json);

@@ -91,7 +91,7 @@ final class AnswerWriter {
   }
 
   /** A text as a cell of a CSV file. */
-  static String cell(String text) {
+  private static String cell(String text) {
     return text.matches("[^\",\r\n]*") ? text : '"' + text.replace("\"", "\"\"") + '"';
   }
 }

@@ -5,11 +5,13 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Predictor;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /** What a model says about each sample of a data set, and how right that is where labels exist. */
@@ -40,14 +42,18 @@ public final class Answers {
           predictor.compute();
         }
         predicted[i] = predictor.predicted(at);
-        values[i] =
-            inputs.target().isPresent()
-                ? new double[] {inputs.target().get().number(predictor.logit(at, 0))}
-                : IntStream.range(0, predictor.classes())
-                    .mapToDouble(label -> predictor.probability(at, label))
-                    .toArray();
+        values[i] = values(predictor, at, inputs.target());
       }
     }
+  }
+
+  /** Like {@link #values(int)}, for a sample of the batch that a predictor has just computed. */
+  public static double[] values(Predictor predictor, int sample, Optional<Target> target) {
+    return target.isPresent()
+        ? new double[] {target.get().number(predictor.logit(sample, 0))}
+        : IntStream.range(0, predictor.classes())
+            .mapToDouble(label -> predictor.probability(sample, label))
+            .toArray();
   }
 
   /** The samples as the network took them. */

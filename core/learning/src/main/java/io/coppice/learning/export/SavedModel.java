@@ -1,10 +1,8 @@
 package io.coppice.learning.export;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.training.Predictor;
 import java.nio.file.Path;
 import java.util.OptionalDouble;
@@ -34,21 +32,12 @@ public final class SavedModel implements AutoCloseable {
   private final Predictor predictor;
 
   /**
-   * @param policy which layers are computed with their active weights only
    * @throws DataFormatException if the model does not take images
    */
-  public SavedModel(TrainedModel model, KernelPolicy policy) {
+  public SavedModel(TrainedModel model) {
     this.model = model;
-    if (!model.data().columns().isEmpty()) {
-      throw new DataFormatException("The model takes rows of a table, not images.");
-    }
-    Architecture network = model.architecture();
-    PixelScaling scaling =
-        model.data().means().isEmpty()
-            ? PixelScaling.none(network.channels())
-            : model.data().scaling();
-    this.input = new ImageInput(network.stack().input(), model.data().imageFit(), scaling);
-    this.predictor = model.predictor(1, policy);
+    this.input = model.imageInput();
+    this.predictor = model.predictor(1, KernelPolicy.USUAL);
   }
 
   /**
@@ -57,7 +46,7 @@ public final class SavedModel implements AutoCloseable {
    * @throws DataFormatException if there is no such file, or its model does not take images
    */
   public static SavedModel open(Path file) {
-    return new SavedModel(CompactModel.of(OnnxFile.read(file)), KernelPolicy.USUAL);
+    return new SavedModel(CompactModel.of(OnnxFile.read(file)));
   }
 
   /**

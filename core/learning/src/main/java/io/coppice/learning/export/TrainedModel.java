@@ -2,7 +2,10 @@ package io.coppice.learning.export;
 
 import static io.coppice.learning.Preconditions.checkArgument;
 
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
@@ -65,6 +68,20 @@ public record TrainedModel(
   /** Computes the model, for batches of so many samples. */
   public Predictor predictor(int batch, KernelPolicy policy) {
     return new Predictor(architecture, loss, parameters, mask, batch, policy).calibrated(offsets);
+  }
+
+  /**
+   * How images become the network's input.
+   *
+   * @throws DataFormatException if the model does not take images
+   */
+  public ImageInput imageInput() {
+    if (!data.columns().isEmpty()) {
+      throw new DataFormatException("The model takes rows of a table, not images.");
+    }
+    PixelScaling scaling =
+        data.means().isEmpty() ? PixelScaling.none(architecture.channels()) : data.scaling();
+    return new ImageInput(architecture.stack().input(), data.imageFit(), scaling);
   }
 
   /** The model after a partner has trained it further on its own data. */

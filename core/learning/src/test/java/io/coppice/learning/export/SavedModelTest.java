@@ -110,7 +110,7 @@ class SavedModelTest {
     }
     List<Double> loud = List.of(33.0, 33.0, 33.0);
     DataSpec signals = DataSpec.numbered(3).scaledBy(new PixelScaling(loud, loud));
-    assertThatThrownBy(() -> new SavedModel(model(signals), KernelPolicy.USUAL))
+    assertThatThrownBy(() -> new SavedModel(model(signals)))
         .isInstanceOf(DataFormatException.class)
         .hasMessageContaining("with the means [33.0, 33.0, 33.0], not on images");
   }

@@ -48,14 +48,34 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
       Image decoded =
           new ImageFile(name, () -> new ByteArrayInputStream(file))
               .decode(Math.max(shape.height(), shape.width()));
-      byte[] pixels =
-          decoded.fitted(fit, shape.height(), shape.width()).in(shape.channels()).pixels();
-      float[] values = new float[pixels.length];
-      new Samples.OfBytes(pixels, pixels.length).copy(0, values, 0);
-      scaling.apply(values, 0, shape.height() * shape.width());
-      return values;
+      return values(decoded.fitted(fit, shape.height(), shape.width()));
     } catch (UnusableException e) {
       throw new DataFormatException(e, e.getMessage());
     }
+  }
+
+  /**
+   * Reads a frame that already has the network's height and width.
+   *
+   * @param rgb in the order row, column, colour; three colours even for a grey network
+   * @return the network's input, in the order channel, row, column
+   */
+  public float[] read(byte[] rgb) {
+    Image image = new Image(3, shape.height(), shape.width());
+    int plane = shape.positions();
+    for (int c = 0; c < 3; c++) {
+      for (int i = 0; i < plane; i++) {
+        image.pixels()[c * plane + i] = rgb[3 * i + c];
+      }
+    }
+    return values(image);
+  }
+
+  private float[] values(Image fitted) {
+    byte[] pixels = fitted.in(shape.channels()).pixels();
+    float[] values = new float[pixels.length];
+    new Samples.OfBytes(pixels, pixels.length).copy(0, values, 0);
+    scaling.apply(values, 0, shape.positions());
+    return values;
   }
 }
