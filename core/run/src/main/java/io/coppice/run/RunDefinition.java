@@ -31,13 +31,17 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import java.nio.ByteBuffer;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A run's definition from the log, and what follows from it. Immutable.
@@ -226,6 +230,16 @@ public record RunDefinition(
   /** The round of another run that this one continues from, if any. */
   public Optional<EarlierRound> continuesFrom() {
     return Optional.ofNullable(definition.getModel()).map(ModelDefinition::getFrom);
+  }
+
+  /**
+   * The ids of this run and of those that it follows from, newest first, as far as {@code all} tell
+   * them.
+   */
+  public List<String> lineage(List<RunDefinition> all) {
+    Map<String, String> earlier = new HashMap<>();
+    all.forEach(run -> run.continuesFrom().ifPresent(from -> earlier.put(run.id(), from.getRun())));
+    return Stream.iterate(id(), Objects::nonNull, earlier::remove).toList();
   }
 
   /** The partners that unblind a private run, in ascending order; none in an open run. */

@@ -1,5 +1,6 @@
 package io.coppice.console.common;
 
+import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
@@ -11,7 +12,9 @@ import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
+import java.util.List;
 import java.util.Optional;
 
 /** Reads a model from a log. */
@@ -20,20 +23,21 @@ public final class LoggedModel {
   private LoggedModel() {}
 
   /**
-   * Folds a run's model.
+   * Folds a run's model, and makes its card.
    *
    * @param runId the run; the newest if it is empty
    * @param round the round after which to take the model; empty for the newest model
    * @throws UserError if the run or the model does not exist
    */
-  public static TrainedModel find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
+  public static ModelCard find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
     String name = runId.map(id -> " " + id).orElse("");
     RunDefinition run =
         open.log().runs().reversed().stream()
             .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
-    return find(open, run, round);
+    return ModelCard.of(
+        find(open, run, round), open.log(), RunView.of(open.log(), List.of(run)).getFirst());
   }
 
   /** Folds the model of a run. */

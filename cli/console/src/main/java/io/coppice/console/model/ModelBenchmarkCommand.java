@@ -49,7 +49,7 @@ final class ModelBenchmarkCommand extends Subcommand {
     }
 
     Dataset found = readData();
-    TrainedModel model = chosen.read();
+    TrainedModel model = chosen.read().model();
     new Benchmark(model, fit(found, model), err).run(batches, Optional.ofNullable(report), out);
   }
 

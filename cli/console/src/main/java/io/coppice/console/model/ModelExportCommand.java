@@ -1,5 +1,6 @@
 package io.coppice.console.model;
 
+import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.LoggedModel;
 import io.coppice.console.common.Subcommand;
@@ -61,8 +62,7 @@ final class ModelExportCommand extends Subcommand {
     if (!isC && !file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
       throw UserError.badInput("--out is " + file + "; its name must end in .onnx or .c.");
     }
-    for (String option :
-        isC ? List.of("--float16", "--bare") : List.of("--int8", "--data", "--model")) {
+    for (String option : isC ? List.of("--float16", "--bare") : List.of("--int8", "--model")) {
       if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
         throw UserError.badInput("%s is not for %s files.", option, isC ? ".c" : ".onnx");
       }
@@ -72,13 +72,23 @@ final class ModelExportCommand extends Subcommand {
           "--out is %s; it names a C function, so it must start with a letter, and have only letters, digits, '-' and '_'.",
           file);
     }
-    TrainedModel model = chosen.read();
+    ModelCard card = chosen.read();
+    TrainedModel model = card.model();
+    if (data != null) {
+      UserError.reading("--data", () -> card.testOn(Datasets.open(data, Split.TEST), false));
+    }
     TrainedModel written = fullSize ? model : CompactModel.of(model);
     try {
       String result = isC ? writeC(written) : writeOnnx(written, model.denseBytes());
       out.println(LoggedModel.sentence(model));
       model.privacy().lines().forEach(out::println);
       out.println(result);
+      List<String> warnings = card.warnings();
+      if (int8) {
+        card.warn("The weights were rounded to 8 bits after these tests.");
+      }
+      out.printf("%s is its model card.%n", card.writeBeside(file));
+      warnings.forEach(out::println);
     } catch (IllegalArgumentException e) {
       throw UserError.badInput(e, e.getMessage());
     } catch (IOException e) {

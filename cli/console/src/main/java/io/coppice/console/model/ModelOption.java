@@ -1,10 +1,9 @@
 package io.coppice.console.model;
 
+import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.LoggedModel;
-import io.coppice.learning.export.OnnxFile;
-import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -36,7 +35,7 @@ final class ModelOption {
   private Integer round;
 
   /** Closes the log again, so that no broker disturbs what is timed later. */
-  TrainedModel read() throws Exception {
+  ModelCard read() throws Exception {
     if (source.model == null) {
       try (OpenLog open = source.open()) {
         return LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
@@ -47,6 +46,6 @@ final class ModelOption {
           "RUN and --round choose a model in a log, but --model names a file with a single"
               + " model.");
     }
-    return UserError.reading("--model", () -> OnnxFile.read(source.model.file));
+    return UserError.reading("--model", () -> ModelCard.read(source.model.file));
   }
 }

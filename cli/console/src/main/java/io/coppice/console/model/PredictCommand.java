@@ -1,5 +1,6 @@
 package io.coppice.console.model;
 
+import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.predict.Prediction;
 import io.coppice.console.predict.VideoPrediction;
@@ -10,8 +11,8 @@ import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Optional;
-import java.util.OptionalDouble;
 import java.util.function.BooleanSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -61,7 +62,7 @@ public final class PredictCommand extends Subcommand {
     }
     boolean printsRows = json && predictions == null;
     try (VideoPrediction prediction =
-            new VideoPrediction(chosen.read(), source, printsRows ? err : out, err);
+            new VideoPrediction(chosen.read().model(), source, printsRows ? err : out, err);
         Writer file =
             predictions == null ? Writer.nullWriter() : Files.newBufferedWriter(predictions);
         StopSignal stop = new StopSignal(() -> {}, 10)) {
@@ -85,7 +86,8 @@ public final class PredictCommand extends Subcommand {
       throw UserError.badInput("--data takes tables and images; name a video with --video.");
     }
     checkNotOverwritten(data);
-    Prediction prediction = new Prediction(chosen.read(), data, Optional.empty());
+    ModelCard card = chosen.read();
+    Prediction prediction = new Prediction(card.model(), data, Optional.empty());
     if (predictions == null) {
       prediction.write(out, json);
     } else {
@@ -99,6 +101,7 @@ public final class PredictCommand extends Subcommand {
           });
       out.printf("%s has all answers.%n", predictions);
     }
-    prediction.notes(OptionalDouble.empty()).forEach(err::println);
+    card.notes(Instant.now()).forEach(err::println);
+    prediction.notes(card.accuracy()).forEach(err::println);
   }
 }

@@ -4,6 +4,7 @@ import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.LoggedModel;
@@ -12,8 +13,6 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.export.CompactModel;
-import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -69,7 +68,8 @@ public final class ResultCommand extends Subcommand {
           Optional.ofNullable(data)
               .map(
                   path ->
-                      UserError.reading("--data", () -> run.fit(Datasets.open(path, Split.TEST))));
+                      UserError.reading(
+                          "--data", () -> fitting(Datasets.open(path, Split.TEST), run)));
       Path directory = Optional.ofNullable(target).orElse(Path.of(run.id()));
       if (Files.exists(directory)) {
         throw UserError.badInput(
@@ -92,7 +92,11 @@ public final class ResultCommand extends Subcommand {
       }
       TrainedModel model = LoggedModel.find(open, run, best.map(RoundProgress::round));
       Path file = directory.resolve("model.onnx");
-      OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), file);
+      ModelCard card =
+          ModelCard.of(model, open.log(), view)
+              .verified("The whole run was recomputed from its signed updates.");
+      Optional<String> score = own.map(samples -> card.testOn(samples, false));
+      Path page = card.write(file);
       out.printf(
           "%s: the best %smodel, %s%s, density %s.%n",
           file,
@@ -101,13 +105,8 @@ public final class ResultCommand extends Subcommand {
           verdict(best),
           Figures.decimals(model.mask().density(), 4));
       out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
-      own.ifPresent(
-          samples ->
-              out.printf(
-                  "On %s, only for you: %s, %s.%n",
-                  data,
-                  LoggedModel.score(model, samples),
-                  Figures.count(samples.size(), "sample")));
+      out.printf("%s: its model card.%n", page);
+      score.ifPresent(text -> out.printf("On %s, only for you: %s.%n", data, text));
       assess(view);
     }
   }
@@ -119,6 +118,12 @@ public final class ResultCommand extends Subcommand {
       throw UserError.failed("%s", assessment.text());
     }
     assessment.line().ifPresent(out::println);
+  }
+
+  /** Fails before the verification, which takes long. */
+  private static Dataset fitting(Dataset data, RunDefinition run) {
+    run.fit(data);
+    return data;
   }
 
   private static String verdict(Optional<RoundProgress> best) {

@@ -110,6 +110,13 @@ public final class Answers {
     return Math.max(CALIBRATED, 1 / Math.sqrt(samples));
   }
 
+  /** The labelled samples by true class, then by predicted class. */
+  public int[][] confusion() {
+    int[][] counts = new int[inputs.classes()][inputs.classes()];
+    Arrays.stream(labelled()).forEach(i -> counts[inputs.label(i)][predicted[i]]++);
+    return counts;
+  }
+
   /** How good the answers to labelled samples are, such as {@code accuracy 0.9485}. */
   public String score(int[] samples) {
     return inputs.target().isPresent()

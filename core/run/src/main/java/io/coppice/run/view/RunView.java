@@ -365,6 +365,14 @@ public final class RunView implements AutoCloseable {
     return Collections.unmodifiableSet(records.state().agents().keySet());
   }
 
+  /**
+   * The training samples that one of the {@link #agents} has claimed. In a private run, all claim
+   * 1.
+   */
+  public int samplesOf(String agentId) {
+    return records.state().agents().get(agentId).getSampleCount();
+  }
+
   /** Like {@link RunState#seal}. */
   public String seal() {
     return records.state().seal();

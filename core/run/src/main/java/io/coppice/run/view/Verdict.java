@@ -70,6 +70,10 @@ public final class Verdict {
     return EvaluationRecords.accuracy(evaluated);
   }
 
+  public RoundEvaluated evaluated() {
+    return evaluated;
+  }
+
   public double loss() {
     return evaluated.getLoss();
   }
