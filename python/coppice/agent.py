@@ -14,6 +14,7 @@ from coppice.records import Record
 from coppice.refused import Refused
 from coppice.relay import WAIT, Log
 from coppice.run import SLACK_MILLIS, Follower, Run
+from coppice.sets import Sets
 from coppice.trainer import Trainer
 from coppice.update import submissions
 from coppice.work import Asked, LocalWork
@@ -94,9 +95,19 @@ class Agent:
             self.named = None
         if self._is_asked():
             assert self.opened
+            if self.run.is_private and not self.keeper:
+                self._check_reliance()
             self.asked = self.opened["round"]
             self.tasks.put(partial(self._compute, Asked(
                 self.opened, fold.snapshot(), self._basis(), dict(self.keepers), self.follower.bytes_read)))
+
+    def _check_reliance(self) -> None:
+        """No keeper of this partner would halt the run."""
+        sets = Sets(self.partner.directory)
+        if sets.retired(self.run.partners):
+            raise Refused(sets.about_retired(self.run), "RETIRED")
+        if reason := sets.distrust(self.run.keepers):
+            raise Refused(f"You no longer rely on the keepers of run {self.run.id}.", reason)
 
     def _is_over(self) -> bool:
         """Whether the model has the last round, and the mask that was decided after it, if any."""
@@ -170,7 +181,7 @@ class Agent:
         elif kind == "RoundClosed":
             if self.keeper:
                 self.keeper.check_closed(event["round"])
-            else:
+            elif not self.run.is_private:
                 self._notice_silence(event)
             self.opened = self.named = None
             self.last_closed = digest

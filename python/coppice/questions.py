@@ -22,6 +22,15 @@ question, even with fewer partners or other weights. Comparing them can still sh
 data add on average. Add the word 'always' to stay away from all other runs.
 How much may all such runs together reveal about one record? 1: very little, 8: usual, none: no limit  [8] """
 
+KEEPERS_QUESTION = """
+A run has no keeper of yours. Its keepers are {}.
+  trust  Your updates stay secret if one of them is honest. Together they can read your
+         updates, and leave out the noise of differential privacy.
+  sums   Without noise, each sum has all partners. With noise, some may be away.
+         Comparing such sums can show what your data add on average.
+  when   In all runs that have these keepers, with the keys that you have compared.
+Do you rely on these keepers?"""
+
 
 class Questions:
     """The first start waits for its answers. Later questions have a thread of their own, so runs continue."""
@@ -32,6 +41,8 @@ class Questions:
         self.directory = sets.directory
         self.needed: list[Keys] = []
         self.asked: list[Keys] = []  # since the start
+        self.needed_keepers: list[Keys] = []
+        self.asked_keepers: list[Keys] = []
         self.needs_limit = self.has_asked_limit = False
         self.asking = threading.Thread()
 
@@ -91,6 +102,26 @@ could make a sum show single samples.
             self.asking = threading.Thread(target=self._ask_limit, name="coppice-question", daemon=True)
             self.asking.start()
 
+    def need_keepers(self, needed: list[Keys]) -> None:
+        """As need, for keepers of other partners."""
+        self.needed_keepers = needed
+        due = [keepers for keepers in needed if keepers not in self.asked_keepers and self.sets.distrust(keepers)]
+        if due and not self.asking.is_alive():
+            self.asking = threading.Thread(target=self._ask_keepers, args=due[:1], name="coppice-question", daemon=True)
+            self.asking.start()
+
+    def _ask_keepers(self, keepers: Keys) -> None:
+        discard_typed()
+        try:
+            question = KEEPERS_QUESTION.format(", ".join(keepers))
+            self.sets.rely(is_yes(question, lambda: keepers in self.needed_keepers), keepers)
+        except TimeoutError:
+            print("\nThis question needs no answer here any more.", flush=True)
+            return
+        except Refused:
+            print("\nThe question is kept: to answer it, run this script or 'coppice join' in a terminal.", flush=True)
+        self.asked_keepers.append(keepers)
+
     def _ask_limit(self) -> None:
         """After an answer that is no limit, the next call of need asks again."""
         discard_typed()
@@ -135,7 +166,7 @@ could make a sum show single samples.
 
     def close(self) -> None:
         """Leaves the terminal to the script."""
-        self.needed, self.needs_limit = [], False
+        self.needed, self.needed_keepers, self.needs_limit = [], [], False
         if self.asking.is_alive():
             self.asking.join()
 

@@ -30,8 +30,9 @@ def run_faults(run: Run, partner: Partner, open_runs: bool) -> Iterator[Fault]:
     if run.is_private:
         if run.partners[partner.name] != public_bytes(partner.key):
             yield f"it knows {partner.name} by another key; ask the operator for a new run", "KEYS"
-        if partner.name not in run.definition["privacy"]["keepers"]:
-            yield f"{partner.name} is not one of its keepers", "PRIVACY"
+        may_lack_one = run.definition["privacy"]["quorum"] < len(run.partners)
+        if partner.name not in run.keepers and may_lack_one and not run.has_differential_privacy:
+            yield "its sums may lack a partner, and it has neither noise nor your keeper", "CONSENT"
         faults = (noise_faults(run.definition) if run.has_differential_privacy
                   else sum_faults(run.definition, run.last_round))
         yield from ((fault, "CONSENT") for fault in faults)

@@ -63,6 +63,11 @@ class Run:
         partners = self.definition["privacy"]["partners"] if self.is_private else []
         return {partner["name"]: partner["publicKey"] for partner in partners}
 
+    @property
+    def keepers(self) -> dict[str, bytes]:
+        """The keys of those partners that run a keeper."""
+        return {name: key for name, key in self.partners.items() if name in self.definition["privacy"]["keepers"]}
+
     def place(self, topic: str) -> str:
         return f"{topic}-{self.partition}"
 

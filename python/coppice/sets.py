@@ -35,6 +35,18 @@ class Sets:
         answer = self.answer(partners) or ("yes" if has_differential_privacy and self.knows(partners) else None)
         return None if answer == "yes" else "DECLINED" if answer else "UNANSWERED"
 
+    def distrust(self, keepers: Keys) -> str | None:
+        """The reason for the operator, unless the owner relies on these keepers. Further ones do no harm."""
+        for answer, keys in reversed(self._lines()):
+            if answer == "rely" and keys and keys <= keepers.items():
+                return None
+            if answer == "distrust" and keys == keepers.items():
+                return "DECLINED"
+        return "UNANSWERED"
+
+    def rely(self, agrees: bool, keepers: Keys) -> None:
+        self._append("rely" if agrees else "distrust", set(keepers.items()))
+
     def knows(self, partners: Keys) -> bool:
         """Whether all these keys were compared by phone."""
         return partners.items() <= self.compared()

@@ -185,6 +185,9 @@ class TakingPart:
         if not self.invited and len(self.listed) >= LEAST_PARTNERS and not self.sets.knows(self.listed):
             needed.append(self.listed)
         needed = [partners for partners in needed if self.sets.may_ask(partners, self.listed)]
+        self.questions.need_keepers([
+            run.keepers for run, _, _ in self.waiting
+            if self._distrust(run) and not self.sets.absence(run.partners, run.has_differential_privacy)])
         self.questions.need(needed, any(self._needs_limit(waiting) for waiting in self.waiting))
 
     # ---- The start of a run
@@ -204,7 +207,7 @@ class TakingPart:
                 "RESTORED")
             if self.sets.retired(run.partners):
                 why = Refused(self.sets.about_retired(run), "RETIRED")
-            keeper = [self.partner.name] if run.is_private else []
+            keeper = [self.partner.name] if self.partner.name in run.keepers else []
             self._stay_away(run, [] if run.id in self.runs.finished else [self.partner.agent, *keeper], why)
             return
         trainer = self.trainer.fork()
@@ -215,7 +218,7 @@ class TakingPart:
             return
         self._stay_away(run, [self.partner.agent], Refused(
             f"You cannot take part in run {run.id}: {fault[0]}.", fault[1]))
-        if not barred and can_spare_an_agent(run):
+        if not barred and can_spare_an_agent(run, self.partner):
             self.waiting.append(Waiting(run, None))
 
     def _start_if_agreed(self, waiting: Waiting) -> Waiting | None:
@@ -224,11 +227,12 @@ class TakingPart:
         is_finished = run.id in self.runs.finished
         if is_finished and run.id != self.wanted:
             return None
-        needs_keeper = run.is_private and not is_finished
+        needs_keeper = self.partner.name in run.keepers and not is_finished
         absence = self.sets.absence(run.partners, run.has_differential_privacy)
-        needed = "yes to its partners" if absence else "limit for epsilon"
-        absence = absence or ("UNANSWERED" if self._needs_limit(waiting) else None)
-        if needs_keeper and absence:
+        distrust = self._distrust(run)
+        needed = "yes to its partners" if absence else "yes to its keepers" if distrust else "limit for epsilon"
+        absence = absence or distrust or ("UNANSWERED" if self._needs_limit(waiting) else None)
+        if run.is_private and not is_finished and absence:
             if absence != reported:
                 self.partner.report(self.log, run, [self.partner.agent if trainer else self.partner.name], absence)
                 again = " You have said no; each start asks once more." if absence == "DECLINED" else ""
@@ -240,7 +244,7 @@ class TakingPart:
                 self.budget.reserve(run, self.runs.finished)
         except Refused as e:
             self._stay_away(run, [self.partner.agent], e)
-            return Waiting(run, None) if can_spare_an_agent(run) else None
+            return Waiting(run, None) if can_spare_an_agent(run, self.partner) else None
         try:
             keeper = Keeper(self.log, run, self.partner) if needs_keeper else None
         except Refused as e:
@@ -253,6 +257,9 @@ class TakingPart:
         self.agents.append(Agent(self.log, run, self.partner, keeper, trainer, self.tasks))
         self.agents[-1].start(self._ended)
         return None
+
+    def _distrust(self, run: Run) -> str | None:
+        return self.sets.distrust(run.keepers) if run.is_private and self.partner.name not in run.keepers else None
 
     def _needs_limit(self, waiting: Waiting) -> bool:
         return bool(waiting.run.has_differential_privacy and waiting.trainer and not self.budget.limit())
@@ -304,17 +311,16 @@ class TakingPart:
             return bool(agent.work)  # its model is on the way
         if self.runs.is_halted(run) or not self._has_keepers(run) or (agent.keeper and agent.keeper.question):
             return False
-        return bool(agent.work) or (can_spare_an_agent(run) and run.id in self.runs.begun)
+        return bool(agent.work) or (can_spare_an_agent(run, self.partner) and run.id in self.runs.begun)
 
     def _has_keepers(self, run: Run) -> bool:
         """A private run can never continue once the operator has withdrawn one of its keepers."""
-        keepers = run.definition["privacy"]["keepers"] if run.is_private else []
-        return all(self.listed.get(name) == run.partners[name] for name in keepers)
+        return run.keepers.items() <= self.listed.items()
 
 
-def can_spare_an_agent(run: Run) -> bool:
+def can_spare_an_agent(run: Run, partner: Partner) -> bool:
     """Whether a keeper is of use without its agent."""
     definition = run.definition
     return bool(
-        run.is_private and definition["privacy"]["quorum"] < len(run.partners)
+        partner.name in run.keepers and definition["privacy"]["quorum"] < len(run.partners)
         and definition["participation"]["quorum"] < len(definition["trustedKeys"]))

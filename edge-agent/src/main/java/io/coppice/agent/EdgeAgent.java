@@ -565,6 +565,7 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void submit(ClientUpdate update) throws InterruptedException {
+    identity.demand().flatMap(demand -> demand.owner().toUpdate(run)).ifPresent(EdgeAgent::refuse);
     if (run.hasDifferentialPrivacy()) {
       identity.budget().ifPresent(budget -> budget.spend(run, keepers, update.round()));
     }

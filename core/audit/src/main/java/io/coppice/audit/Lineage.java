@@ -29,6 +29,29 @@ public final class Lineage {
    */
   public static Optional<String> fault(Log log, RunDefinition run, RunDefinition earlier)
       throws InterruptedException {
+    Optional<String> untrusted = untrusted(run, earlier);
+    if (untrusted.isPresent()) {
+      return untrusted;
+    }
+    try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
+      return check(evidence, run, earlier, 1).map(why -> sentence(run, why));
+    } catch (Violation found) {
+      return Optional.of(found.what());
+    }
+  }
+
+  /** Like {@link #fault}, but it reads no updates. So somebody else must check the weights. */
+  static Optional<String> faultOfLedger(Log log, RunDefinition run, RunDefinition earlier) {
+    EarlierRound from = run.continuesFrom().orElseThrow();
+    try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
+      checkRound(evidence, earlier, from);
+      return untrusted(run, earlier);
+    } catch (Violation | UnreadableLogException | IllegalArgumentException e) {
+      return Optional.of(sentence(run, e.getMessage()));
+    }
+  }
+
+  private static Optional<String> untrusted(RunDefinition run, RunDefinition earlier) {
     if (!earlier.isPrivate()) {
       return Optional.of(sentence(run, "that run is open, so anybody may have made its weights"));
     }
@@ -37,11 +60,7 @@ public final class Lineage {
           sentence(
               run, "that run had noise, so partners accepted any weights; keep privacy.epsilon"));
     }
-    try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return check(evidence, run, earlier, 1).map(why -> sentence(run, why));
-    } catch (Violation found) {
-      return Optional.of(found.what());
-    }
+    return Optional.empty();
   }
 
   /**
@@ -75,8 +94,7 @@ public final class Lineage {
     ModelDefinition claimed = run.definition().getModel();
     EarlierRound from = claimed.getFrom();
     try {
-      checkArgument(
-          round(source, earlier, from.getRound()).equals(from), "its round has another digest");
+      checkRound(source, earlier, from);
       float[] weights =
           ContinuedModel.parameters(
               earlier, model(source, earlier, from, threads), run.definition());
@@ -91,6 +109,11 @@ public final class Lineage {
       int partition = LogKeys.runPartition(run.id(), source.partitions(Topic.RUNS));
       throw Violation.ofLink(partition, from, sentence(run, e.getMessage()));
     }
+  }
+
+  private static void checkRound(EvidenceSource source, RunDefinition earlier, EarlierRound from) {
+    checkArgument(
+        round(source, earlier, from.getRound()).equals(from), "its round has another digest");
   }
 
   private static String sentence(RunDefinition run, String why) {

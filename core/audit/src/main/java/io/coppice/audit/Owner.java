@@ -24,6 +24,8 @@ public final class Owner {
    */
   public record Objection(AbsenceReason reason, String sentence) {}
 
+  private static final String TO_PARTNERS = "to exactly these partners";
+
   private final Consent consent;
   private final Agreements agreements;
   private final Map<String, RunDefinition> earlierRuns = new HashMap<>();
@@ -46,10 +48,33 @@ public final class Owner {
     Optional<Objection> partners =
         objection(
             run,
+            TO_PARTNERS,
             all,
             run.hasDifferentialPrivacy() ? agreements.toRunWithNoise(all) : agreements.toRun(all));
-    Optional<Objection> first = fromMemory(run).or(() -> partners);
+    Optional<Objection> first = fromMemory(run).or(() -> partners).or(() -> toKeepers(run));
     return first.isPresent() ? first : toDefinition(log, run);
+  }
+
+  private Optional<Objection> toKeepers(RunDefinition run) {
+    if (!agreements.reliesOnOthers(run)) {
+      return Optional.empty();
+    }
+    if (Agreements.needsOwnKeeper(run)) {
+      return Optional.of(
+          new Objection(
+              AbsenceReason.CONSENT,
+              "You stay out of run %s: its sums may lack a partner, and it has neither noise nor your keeper."
+                  .formatted(run.id())));
+    }
+    Set<Partner> keepers = Agreements.keepers(run);
+    return objection(run, "to rely on these keepers", keepers, agreements.toKeepers(keepers));
+  }
+
+  /** What speaks against the next update of an agent that has no keeper to halt the run. */
+  public Optional<Objection> toUpdate(RunDefinition run) {
+    return agreements.reliesOnOthers(run)
+        ? fromMemory(run).or(() -> toKeepers(run))
+        : Optional.empty();
   }
 
   /** What the owner knows better than the log. It also counts for runs that have begun. */
@@ -80,26 +105,31 @@ public final class Owner {
             () ->
                 run.hasDifferentialPrivacy()
                     ? Optional.empty()
-                    : objection(run, partners, agreements.toSum(partners)));
+                    : objection(run, TO_PARTNERS, partners, agreements.toSum(partners)));
   }
 
   private static Optional<Objection> objection(
-      RunDefinition run, Set<Partner> partners, Optional<Boolean> answer) {
+      RunDefinition run, String what, Set<Partner> partners, Optional<Boolean> answer) {
     if (answer.orElse(false)) {
       return Optional.empty();
     }
     return Optional.of(
         new Objection(
             answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED,
-            "Run %s waits: you have not agreed to exactly these partners and their keys: %s."
-                .formatted(run.id(), Agreements.names(partners))));
+            "Run %s waits: you have not agreed %s and their keys: %s."
+                .formatted(run.id(), what, Agreements.names(partners))));
   }
 
   /** What speaks against the settings and initial weights of a private run. */
   private Optional<Objection> toDefinition(Log log, RunDefinition run) throws InterruptedException {
     TrainingRun definition = run.definition();
+    // This owner may trust the operator's weights, but those who rely on its keeper may not.
+    boolean checksForOthers =
+        consent.definition().equals(Consent.TRIAL.definition())
+            && run.keepers().size() < run.partners().size()
+            && !agreements.reliesOnOthers(run);
     boolean isComputed =
-        consent.definition().isEmpty()
+        (consent.definition().isEmpty() || checksForOthers)
             && !run.hasDifferentialPrivacy()
             && definition.getModel() != null
             && definition.getModel().getFrom() != null;
@@ -127,7 +157,11 @@ public final class Owner {
               .formatted(run.id(), id, Agreements.names(strangers)));
     }
     if (!lineages.containsKey(run.id())) {
-      lineages.put(run.id(), Lineage.fault(log, run, earlier));
+      lineages.put(
+          run.id(),
+          agreements.reliesOnOthers(run)
+              ? Lineage.faultOfLedger(log, run, earlier)
+              : Lineage.fault(log, run, earlier));
     }
     return lineages.get(run.id());
   }

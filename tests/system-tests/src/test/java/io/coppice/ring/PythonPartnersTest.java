@@ -191,6 +191,22 @@ class PythonPartnersTest {
   }
 
   @Test
+  void scriptReliesOnOtherKeepersOnlyAfterAYes() throws Exception {
+    assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
+    count(Map.of(), "a", "b");
+    count(Map.of("ANSWERS", ANSWERS + "n\n"), "c");
+    RunDefinition run = counting("relying", 2, "rounds=2", "privacy.keepers=[a, b]");
+    awaitAbsence(run, "c-agent", AbsenceReason.DECLINED);
+    kill(scripts.getLast());
+
+    count(Map.of("ANSWERS", "y\n"), "c");
+
+    finish(run);
+    assertThat(output("c")).contains("Its keepers are a, b.").endsWith("counted to 2\n");
+    assertThat(directory.resolve("c/c/keeper")).doesNotExist();
+  }
+
+  @Test
   void runsAndPartnersComeAndGo() throws Exception {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of("HELD_ROUND", "0"), "a", "b", "c");

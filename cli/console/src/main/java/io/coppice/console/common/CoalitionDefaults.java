@@ -8,6 +8,7 @@ import io.coppice.run.draft.RunDraft;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Agreements;
+import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ShardKind;
@@ -19,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -28,6 +30,12 @@ import java.util.stream.Collectors;
 public final class CoalitionDefaults {
 
   private static final String AGENTS = "agents.trusted-keys";
+
+  private static final String KEEPERS = "privacy.keepers";
+  private static final String QUORUM = "privacy.quorum";
+
+  /** Of a large coalition. Each further one adds noise, and halts the run while it is away. */
+  private static final int USUAL_KEEPERS = 3;
 
   /** 64 kbit/s. */
   private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;
@@ -59,10 +67,15 @@ public final class CoalitionDefaults {
   /**
    * A copy of a draft that names all partners and their agents, unless it does already.
    *
-   * @param notes is told who is left out
+   * @param earlier the run that it continues
+   * @param notes is told who is left out, and who relies on whom
    * @throws UserError if too few partners have joined yet
    */
-  public static RunDraft of(RunDraft draft, Coalition coalition, Consumer<String> notes) {
+  public static RunDraft of(
+      RunDraft draft,
+      Coalition coalition,
+      Optional<RunDefinition> earlier,
+      Consumer<String> notes) {
     List<Partner> partners = new ArrayList<>(coalition.partners().all());
     if (!draft.isPrivate() || draft.text(AGENTS).isPresent() || partners.isEmpty()) {
       return draft;
@@ -81,7 +94,8 @@ public final class CoalitionDefaults {
       notes.accept(
           "Left out, because they have not joined yet: " + String.join(", ", missing) + ".");
     }
-    return draft
+    return withKeepers(
+            draft, partners.stream().map(Partner::name).sorted().toList(), earlier, notes)
         .orElse(AGENTS, lines(partners, TrustedKeysFile::line))
         .orElse("agents.expected", String.valueOf(partners.size()))
         .orElse(
@@ -91,6 +105,51 @@ public final class CoalitionDefaults {
                 agent ->
                     TrustedKeysFile.line(
                         agent.getPartner(), Signatures.publicKey(agent.getPublicKey()))));
+  }
+
+  private static RunDraft withKeepers(
+      RunDraft draft,
+      List<String> partners,
+      Optional<RunDefinition> earlier,
+      Consumer<String> notes) {
+    List<String> keepers =
+        draft.text(KEEPERS).map(Settings::names).orElseGet(() -> usualKeepers(partners, earlier));
+    if (keepers.containsAll(partners)) {
+      return draft;
+    }
+    int all = partners.size();
+    boolean hasNoise = draft.hasDifferentialPrivacy();
+    int usual = hasNoise ? Math.max(Settings.LEAST_PARTNERS, Math.ceilDiv(all, 2)) : all;
+    String quorum = draft.text(QUORUM).orElse(String.valueOf(usual));
+    if (!hasNoise && !quorum.equals(String.valueOf(all))) {
+      throw UserError.badInput(
+          "%s is %s; without privacy.epsilon it must be %d, because not all partners have a keeper.",
+          QUORUM, quorum, all);
+    }
+    notes.accept(
+        "The keepers are %s; the other owners agree once to rely on them."
+            .formatted(String.join(", ", keepers)));
+    notes.accept(
+        "Each round waits for all keepers: choose partners that stay online, with "
+            + KEEPERS
+            + ".");
+    notes.accept(
+        hasNoise
+            ? "A round needs %s of %d partners. If some are away at the start, use 'coppice run resume'."
+                .formatted(quorum, all)
+            : "A round needs all %d partners. With privacy.epsilon, some may be away."
+                .formatted(all));
+    return draft.orElse(KEEPERS, keepers.toString()).orElse(QUORUM, quorum);
+  }
+
+  /** A series keeps its keepers, because owners have agreed to them. */
+  private static List<String> usualKeepers(List<String> partners, Optional<RunDefinition> earlier) {
+    return earlier
+        .filter(run -> run.keepers().size() < run.partners().size())
+        .map(run -> partners.stream().filter(run.keepers()::contains).toList())
+        .filter(staying -> staying.size() >= Rules.LEAST_KEEPERS)
+        .orElse(
+            partners.size() > Rules.MOST_KEEPERS ? partners.subList(0, USUAL_KEEPERS) : partners);
   }
 
   /** A sentence for each unfinished run that needs a partner who has left, or has a new key. */

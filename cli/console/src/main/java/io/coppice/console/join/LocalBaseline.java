@@ -96,7 +96,11 @@ final class LocalBaseline {
   private Optional<RunView> last(Predicate<RunDefinition> which, Instant at) {
     return log.runs().reversed().stream()
         .filter(
-            run -> which.test(run) && run.isComputable() && run.keepers().contains(home.partner()))
+            run ->
+                which.test(run)
+                    && run.isComputable()
+                    && run.isPrivate()
+                    && run.partnerKey(home.partner()).isPresent())
         .map(run -> RunView.of(log, List.of(run)).getFirst())
         .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())
         .filter(view -> view.finished().filter(end -> end.getFinishedAt().isBefore(at)).isPresent())

@@ -33,6 +33,11 @@ record PartnerSets(PartnerHome home) implements Agreements {
   /** The relay has stopped listing these keys. Only a later "yes" brings one back. */
   static final String GONE = "gone";
 
+  /** The owner believes that one of these keepers is honest. */
+  static final String RELY = "rely";
+
+  static final String DISTRUST = "distrust";
+
   private static final String FILE = "sets.txt";
   private static final String NEWEST_KEYS = "partners.txt";
 
@@ -209,6 +214,24 @@ record PartnerSets(PartnerHome home) implements Agreements {
   @Override
   public boolean isLost(String runId) {
     return LogMemory.isLost(home, runId);
+  }
+
+  @Override
+  public boolean reliesOnOthers(RunDefinition run) {
+    return !run.keepers().contains(home.partner());
+  }
+
+  /** Further keepers do no harm. But if one is missing, it may have been the honest one. */
+  @Override
+  public Optional<Boolean> toKeepers(Set<Partner> keepers) {
+    return answers().reversed().stream()
+        .filter(
+            answer ->
+                answer.word.equals(RELY)
+                    ? !answer.partners.isEmpty() && keepers.containsAll(answer.partners)
+                    : answer.word.equals(DISTRUST) && keepers.equals(answer.partners))
+        .findFirst()
+        .map(answer -> answer.word.equals(RELY));
   }
 
   /** A "no" counts for runs with differential privacy, too. */

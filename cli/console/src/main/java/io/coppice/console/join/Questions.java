@@ -161,8 +161,50 @@ public final class Questions {
             .distinct()
             .toList();
     open.forEach(this::ask);
-    boolean hasAsked = askReadings(runs);
+    boolean hasAsked = askKeepers(runs);
+    hasAsked |= askReadings(runs);
     return askLimit(runs) || hasAsked || !open.isEmpty();
+  }
+
+  private boolean askKeepers(List<RunDefinition> runs) {
+    int before = asked.size();
+    for (RunDefinition run : runs) {
+      Set<Partner> keepers = Agreements.keepers(run);
+      if (isOwn(run.partners())
+          && sets.reliesOnOthers(run)
+          && !Agreements.needsOwnKeeper(run)
+          && !sets.toKeepers(keepers).orElse(false)
+          && keepers.stream().allMatch(sets::knows)
+          && sets.retired(keepers).isEmpty()
+          && !log.state(run).isOver()
+          && asked.add(List.of(keepers))) {
+        askKeepers(run, keepers);
+      }
+    }
+    return asked.size() > before;
+  }
+
+  private void askKeepers(RunDefinition run, Set<Partner> keepers) {
+    out.printf(
+        """
+
+        Run %s has no keeper of yours. Its keepers are %s.
+          trust  Your updates stay secret if one of them is honest. Together they can read your
+                 updates, and leave out the noise of differential privacy.
+          checks You download no updates of others. So these keepers check in your place that the
+                 operator crafts no model. A keeper in Python, or with --verify false, does not.
+          sums   Without noise, each sum has all partners. With noise, some may be away.
+                 Comparing such sums can show what your data add on average.
+          when   In all runs that have these keepers, with the keys that you have compared.
+        """,
+        run.id(), Agreements.names(keepers));
+    Optional<Boolean> answer = answer("Do you rely on these keepers?");
+    if (answer.isEmpty()) {
+      out.println(KEPT);
+    } else if (!sets.toKeepers(keepers).orElse(false)) { // unless another terminal was faster
+      sets.add(answer.get() ? PartnerSets.RELY : PartnerSets.DISTRUST, keepers);
+      out.println(answer.get() ? "Agreed." : "To be asked again, run 'coppice join' once more.");
+    }
   }
 
   private boolean askReadings(List<RunDefinition> runs) {

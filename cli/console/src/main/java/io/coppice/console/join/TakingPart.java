@@ -93,7 +93,7 @@ public final class TakingPart implements AutoCloseable {
             Partners.agentOf(home.partner()),
             AgentKey.in(home.keyFile()),
             home.consent(),
-            Optional.of(new PrivacyDemand(owner, List.of(home.partner()))),
+            Optional.of(new PrivacyDemand(owner, List.of())),
             Optional.of(new Budget(home.file("budget.txt"), home::limit)));
     agent =
         new AgentService(
@@ -149,7 +149,7 @@ public final class TakingPart implements AutoCloseable {
       now.stream().filter(Predicate.not(told::contains)).forEach(this::say);
       told = now;
       List<?> newest = answers();
-      Set<String> stillOpen = keeper.activeRunIds();
+      Set<String> stillOpen = openRuns();
       // A run that ends early gives back a part of the budget.
       boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
       open = stillOpen;
@@ -159,6 +159,15 @@ public final class TakingPart implements AutoCloseable {
       }
       baseline.onRuns(agent.activeRunIds(), data);
     }
+  }
+
+  /** Also those that have no keeper of this partner, or wait for an answer. */
+  private Set<String> openRuns() {
+    var phases = agent.phases();
+    phases.values().removeIf(EdgeAgent.Phase.FINISHED::equals);
+    Set<String> open = new HashSet<>(phases.keySet());
+    open.addAll(keeper.activeRunIds());
+    return open;
   }
 
   private void startOver() {
@@ -192,7 +201,7 @@ public final class TakingPart implements AutoCloseable {
 
   private void ask(Questions questions, Runnable renewal) {
     try {
-      Set<String> open = keeper.activeRunIds();
+      Set<String> open = openRuns();
       long news = relay.news();
       if (news != invitedAt) {
         invited = questions.invited();

@@ -98,8 +98,8 @@ final class NextRun {
     return all.stream().map(RunView::run).toList();
   }
 
-  String earlierId() {
-    return previous.run().id();
+  RunDefinition previous() {
+    return previous.run();
   }
 
   /**

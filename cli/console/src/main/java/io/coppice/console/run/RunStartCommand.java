@@ -101,7 +101,7 @@ final class RunStartCommand extends Subcommand {
     if (next != null && data == null) { // a cron job names no file
       data =
           coalition
-              .flatMap(own -> own.testData(next.earlierId()))
+              .flatMap(own -> own.testData(next.previous().id()))
               .filter(Files::exists)
               .orElse(null);
     }
@@ -109,7 +109,9 @@ final class RunStartCommand extends Subcommand {
       draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
     }
     if (coalition.isPresent()) {
-      draft = CoalitionDefaults.of(draft, coalition.get(), notes::add);
+      draft =
+          CoalitionDefaults.of(
+              draft, coalition.get(), Optional.ofNullable(next).map(NextRun::previous), notes::add);
     }
 
     Set<String> lost = new HashSet<>();

@@ -94,7 +94,7 @@ public final class StatisticsCommand extends Subcommand {
     }
     StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
     return Coalition.find(directory)
-        .map(coalition -> CoalitionDefaults.of(given, coalition, out::println))
+        .map(coalition -> CoalitionDefaults.of(given, coalition, Optional.empty(), out::println))
         .orElse(given)
         .statistics(query)
         .complete()

@@ -89,6 +89,46 @@ class OtherPartnersTest {
     assertThat(outcome(owner.toRun(null, run(names, true)))).isEqualTo(noisy);
   }
 
+  private RunDefinition keptBy(String keepers, String names, int quorum, boolean hasNoise) {
+    TrainingRun run = run(names, hasNoise).definition();
+    run.getPrivacy().setKeepers(List.of(keepers.split(" ")));
+    run.getPrivacy().setQuorum(quorum);
+    return RunDefinition.of(run, 0);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "b c, a b c d, 4, yes, yes",
+    "b c d, a b c d, 4, yes, yes",
+    "a d, a b c d, 3, yes, yes",
+    "b c, a b c d, 3, CONSENT, yes",
+    "b c, a b c, 3, UNANSWERED, yes",
+    "b d, a b c d, 4, UNANSWERED, UNANSWERED",
+    "c d, a b c d, 4, DECLINED, DECLINED"
+  })
+  void ownerReliesOnlyOnAllKeepersThatItNamed(
+      String keepers, String names, int quorum, String bare, String noisy)
+      throws InterruptedException {
+    sets.add(PartnerSets.RELY, set("b c"));
+    sets.add(PartnerSets.DISTRUST, set("c d"));
+
+    assertThat(outcome(owner.toRun(null, keptBy(keepers, names, quorum, false)))).isEqualTo(bare);
+    assertThat(outcome(owner.toRun(null, keptBy(keepers, names, quorum, true)))).isEqualTo(noisy);
+  }
+
+  @Test
+  void relianceEndsWithAKeepersKey() throws InterruptedException {
+    sets.add(PartnerSets.RELY, set("b c"));
+    RunDefinition begun = keptBy("b c", "a b c d", 4, true);
+    assertThat(owner.toUpdate(begun)).isEmpty();
+
+    sets.add(PartnerSets.YES, set("a b c* d"));
+
+    assertThat(outcome(owner.toUpdate(begun))).isEqualTo("RETIRED");
+    assertThat(outcome(owner.toRun(null, keptBy("b c", "a b c* d", 4, true))))
+        .isEqualTo("UNANSWERED");
+  }
+
   private void assertRuns(String names, String expected) throws InterruptedException {
     for (boolean hasDifferentialPrivacy : List.of(false, true)) {
       assertThat(outcome(owner.toRun(null, run(names, hasDifferentialPrivacy))))

@@ -1,5 +1,6 @@
 package io.coppice.run.privacy;
 
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Partner;
 import java.nio.ByteBuffer;
 import java.util.Collection;
@@ -41,6 +42,29 @@ public interface Agreements {
    */
   default Optional<Boolean> toRunWithNoise(Set<Partner> partners) {
     return partners.stream().allMatch(this::knows) ? Optional.of(true) : toRun(partners);
+  }
+
+  /** Whether the owner leaves the checks of a run to the keepers of other partners. */
+  default boolean reliesOnOthers(RunDefinition run) {
+    return false;
+  }
+
+  /** Whether the owner believes that one of these keepers is honest; empty until it answers. */
+  default Optional<Boolean> toKeepers(Set<Partner> keepers) {
+    return Optional.of(false);
+  }
+
+  /** The keepers of a run, with their keys. */
+  static Set<Partner> keepers(RunDefinition run) {
+    return run.partners().stream()
+        .filter(partner -> run.keepers().contains(partner.getName()))
+        .collect(Collectors.toSet());
+  }
+
+  /** Whether a run allows sums without noise that lack a partner. Only a keeper can refuse one. */
+  static boolean needsOwnKeeper(RunDefinition run) {
+    return !run.hasDifferentialPrivacy()
+        && run.definition().getPrivacy().getQuorum() < run.partners().size();
   }
 
   /**

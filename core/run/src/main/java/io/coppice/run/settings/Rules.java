@@ -41,8 +41,8 @@ import java.util.stream.Collectors;
  */
 public final class Rules {
 
-  private static final int LEAST_KEEPERS = 2;
-  private static final int MOST_KEEPERS = 10;
+  public static final int LEAST_KEEPERS = 2;
+  public static final int MOST_KEEPERS = 10;
 
   /** The policy for which agents report losses. */
   private static final String REPORTS_LOSSES = "online";

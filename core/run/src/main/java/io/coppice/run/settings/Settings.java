@@ -194,7 +194,10 @@ public final class Settings {
               "Organisations that take part with their agents"),
           Setting.of(
                   "privacy.keepers",
-                  custom("names of partners, such as [a, b, c]", Settings::names, Settings::list),
+                  custom(
+                      "names of partners, such as [a, b, c]",
+                      (text, _) -> names(text),
+                      Settings::list),
                   "all partners",
                   "Partners that run a keeper; an update stays secret as long as one is honest")
               .otherwise(run -> partners(run).isEmpty() ? null : list(partners(run))),
@@ -505,7 +508,8 @@ public final class Settings {
         value -> "true");
   }
 
-  private static List<String> names(String text, TrainingRun run) {
+  /** The sorted names in a text such as {@code [b, a]}. */
+  public static List<String> names(String text) {
     return Arrays.stream(text.replaceAll("[\\[\\]]", "").split("[,\\s]+")).sorted().toList();
   }
 

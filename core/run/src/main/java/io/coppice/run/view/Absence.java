@@ -75,7 +75,7 @@ public final class Absence {
           case CONSENT -> "its owner has not agreed to this definition";
           case UNANSWERED -> "its owner has not answered yet; 'coppice join' asks";
           case DECLINED ->
-              "its owner has not agreed to these partners; 'coppice run finish' ends the run";
+              "its owner has not agreed to these partners or keepers; 'coppice run finish' ends the run";
           case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
           case BUDGET -> "its owner's limit for privacy.epsilon does not allow this run";
           case KEYS -> "its keeper has lost its keys for this run; start a new run";
