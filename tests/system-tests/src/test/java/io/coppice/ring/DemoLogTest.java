@@ -10,6 +10,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.user.Figures;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
@@ -94,6 +95,8 @@ class DemoLogTest {
       aRoundIsExplained();
       String headline = aModelOfTheLogPredicts(data, figures.get("rounds"));
       anExportedModelPredictsAsThatOfTheLog(data, headline);
+      assertThat(trained.out())
+          .contains("ONNX file has " + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
 
       writeAnUnreadableSubmission();
       CommandRun undisturbed = onLog("audit", "verify");
@@ -374,8 +377,7 @@ class DemoLogTest {
     Path onnx = temporary.resolve("model.ONNX");
     CommandRun run = export(onnx);
     assertThat(run.out().lines()).first().isEqualTo(headline);
-    assertThat(run.out())
-        .containsPattern(onnx + " has [0-9.]+ kB, [0-9.]+ % of the dense float32 model .247 kB");
+    assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
     CommandRun alone = CommandRun.of(with(predict, "--model=" + onnx));
     assertThat(alone.exitCode()).isZero();
     assertThat(Files.readAllLines(predictions)).isEqualTo(expected);

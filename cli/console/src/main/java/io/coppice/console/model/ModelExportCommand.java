@@ -79,10 +79,13 @@ final class ModelExportCommand extends Subcommand {
     }
     TrainedModel written = fullSize ? model : CompactModel.of(model);
     try {
-      String result = isC ? writeC(written) : writeOnnx(written, model.denseBytes());
+      String result = isC ? writeC(written) : writeOnnx(written);
       out.println(LoggedModel.sentence(model));
       model.privacy().lines().forEach(out::println);
       out.println(result);
+      if (!isC && !fullSize) {
+        OnnxFile.adviceOnSize(written).ifPresent(out::println);
+      }
       List<String> warnings = card.warnings();
       if (int8) {
         card.warn("The weights were rounded to 8 bits after these tests.");
@@ -100,7 +103,7 @@ final class ModelExportCommand extends Subcommand {
     return file.getFileName().toString().replaceFirst("\\.c$", "").replace('-', '_');
   }
 
-  private String writeOnnx(TrainedModel model, long denseBytes) throws IOException {
+  private String writeOnnx(TrainedModel model) throws IOException {
     Set<Variant> variants = EnumSet.noneOf(Variant.class);
     if (bare) {
       variants.add(Variant.BARE);
@@ -109,13 +112,7 @@ final class ModelExportCommand extends Subcommand {
       variants.add(Variant.FLOAT16);
     }
     WholeFile.write(file, part -> OnnxFile.write(model, CoppiceVersion.read(), part, variants));
-    long bytes = Files.size(file);
-    return String.format(
-        "%s has %s, %s %% of the dense float32 model (%s).",
-        file,
-        Figures.bytes(bytes),
-        Figures.decimals(100.0 * bytes / denseBytes, 1),
-        Figures.bytes(denseBytes));
+    return "%s has %s.".formatted(file, Figures.bytes(Files.size(file)));
   }
 
   private String writeC(TrainedModel model) throws IOException {

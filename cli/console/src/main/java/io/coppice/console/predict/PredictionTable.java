@@ -37,7 +37,7 @@ record PredictionTable(PrintWriter out, Subject subject) {
             "images/s",
             "speed-up",
             "parameters",
-            "size");
+            "as float32");
     for (Comparison comparison : comparisons) {
       long dense = subject.model().denseBytes();
       long pruned = subject.compact().denseBytes();

@@ -5,6 +5,7 @@ import static io.coppice.run.user.Figures.decimals;
 import static io.coppice.run.user.Figures.duration;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.user.Figures;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.Verdict;
@@ -24,6 +25,7 @@ final class ComparisonTable {
    * A run after one of its rounds, with all that it has spent until then.
    *
    * @param score on the test data; NaN if the round was not evaluated
+   * @param parameters that are active
    * @param estimatedSeconds by the cost model; initial pruning counts as 0, as in the paper on
    *     PruneFL
    * @param bytes sent and read by all agents
@@ -32,7 +34,7 @@ final class ComparisonTable {
       int round,
       double score,
       double density,
-      long modelBytes,
+      int parameters,
       double estimatedSeconds,
       double seconds,
       long bytes) {}
@@ -68,7 +70,7 @@ final class ComparisonTable {
               round.round(),
               round.verdict().map(Verdict::score).orElse(Double.NaN),
               round.mask().density(),
-              round.mask().modelBytes(),
+              round.mask().activeParameters(),
               estimated,
               seconds,
               bytes));
@@ -100,8 +102,8 @@ final class ComparisonTable {
   /** Prints a part for the end of the runs, and one for each score. */
   void print(PrintWriter out) {
     out.printf(
-        "%n%-16s %6s %9s %8s %9s %9s %9s %9s%n",
-        "", "round", "score", "density", "model", "data", "time", "estimated");
+        "%n%-16s %6s %9s %8s %10s %9s %9s %9s%n",
+        "", "round", "score", "density", "parameters", "data", "time", "estimated");
     runs.forEach((policy, run) -> print(policy, Optional.of(run.getLast()), out));
     for (double score : scores()) {
       out.printf("%nUntil %s %s:%n", scoreName, score);
@@ -122,12 +124,12 @@ final class ComparisonTable {
     }
     Standing at = found.get();
     out.printf(
-        "%-16s %6d %9s %8s %9s %9s %9s %9s%n",
+        "%-16s %6d %9s %8s %10s %9s %9s %9s%n",
         policy,
         at.round,
         decimals(at.score, 4),
         decimals(at.density, 4),
-        bytes(at.modelBytes),
+        Figures.count(at.parameters),
         bytes(at.bytes),
         duration(at.seconds),
         duration(at.estimatedSeconds));
@@ -137,7 +139,7 @@ final class ComparisonTable {
   String csv() {
     StringBuilder csv =
         new StringBuilder(
-            "policy,until,round,score,density,model_bytes,bytes,seconds,estimated_seconds\n");
+            "policy,until,round,score,density,parameters,bytes,seconds,estimated_seconds\n");
     runs.forEach(
         (policy, run) -> {
           csv.append(row(policy, "end", run.getLast()));
@@ -156,7 +158,7 @@ final class ComparisonTable {
         at.round,
         at.score,
         at.density,
-        at.modelBytes,
+        at.parameters,
         at.bytes,
         at.seconds,
         at.estimatedSeconds);

@@ -7,6 +7,9 @@ import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -14,6 +17,8 @@ import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
+import io.coppice.run.model.RunModels;
+import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.Shell;
@@ -21,6 +26,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.Protection;
 import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
@@ -154,6 +160,7 @@ public record Demo(
       federation.train(view, shares, data.link(), out);
       Summary summary = Summary.of(view);
       summary.print(view, out);
+      printFileSize(log, defined);
       verify(log, defined);
       ObjectNode json = summary.json(view, data.toString());
       if (!data.trainBySite().isEmpty()) {
@@ -186,6 +193,19 @@ public record Demo(
     say("Asking the agents for statistics: %s/#/run/%s", federation.page(), id);
     try (RunView view = new RunView(log, run)) {
       federation.train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
+    }
+  }
+
+  private void printFileSize(Log log, RunDefinition run) {
+    TrainedModel model = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());
+    try {
+      TrainedModel compact = CompactModel.of(model);
+      say(
+          "%nThe model's ONNX file has %s.",
+          Figures.bytes(OnnxFile.size(compact, CoppiceVersion.read())));
+      OnnxFile.adviceOnSize(compact).ifPresent(out::println);
+    } catch (IllegalArgumentException e) {
+      say("%nThe model has no compact ONNX file: %s", e.getMessage());
     }
   }
 

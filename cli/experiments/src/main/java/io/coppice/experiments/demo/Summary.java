@@ -22,7 +22,6 @@ import java.util.Optional;
 /**
  * What a run took. Times are in seconds, bytes are the sums over all agents.
  *
- * @param modelBytes of the final model
  * @param seconds measured, of all rounds
  * @param estimatedSeconds by the cost model, of all rounds
  * @param firstTraining of an agent in the first rounds
@@ -30,7 +29,6 @@ import java.util.Optional;
  * @param conventional what the run is compared with
  */
 record Summary(
-    long modelBytes,
     long bytesUp,
     long bytesDown,
     double seconds,
@@ -65,23 +63,22 @@ record Summary(
    * Federated averaging (FedAvg) with the same rounds and agents: full updates and aggregates in
    * float32, and the cost model at density 1.
    */
-  record Conventional(long modelBytes, long bytesUp, long bytesDown, double estimatedSeconds) {}
+  record Conventional(long bytesUp, long bytesDown, double estimatedSeconds) {}
 
   static Summary of(RunView view) {
     List<RoundProgress> rounds = view.rounds();
     MaskSize full = MaskSize.full(view.run().layout());
     long updates = rounds.stream().mapToLong(RoundProgress::contributors).sum();
-    long bytes = full.modelBytes() * updates;
+    long bytes = updates * Float.BYTES * full.activeParameters();
     double seconds = rounds.size() * view.cost().roundSeconds(full.keptPerLayer());
     return new Summary(
-        view.mask().orElse(full).modelBytes(),
         rounds.stream().mapToLong(RoundProgress::bytesUp).sum(),
         rounds.stream().mapToLong(RoundProgress::bytesDown).sum(),
         rounds.stream().mapToDouble(RoundProgress::seconds).sum(),
         rounds.stream().mapToDouble(RoundProgress::estimatedSeconds).sum(),
         Training.of(rounds.subList(0, Math.min(COMPARED_ROUNDS, rounds.size()))),
         Training.of(rounds.subList(Math.max(0, rounds.size() - COMPARED_ROUNDS), rounds.size())),
-        new Conventional(full.modelBytes(), bytes, bytes, seconds));
+        new Conventional(bytes, bytes, seconds));
   }
 
   /**
@@ -109,7 +106,7 @@ record Summary(
     view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));
     out.printf("%n%-28s %14s %14s %8s%n", "", "this run", "FedAvg", "ratio");
-    row(out, "model size", modelBytes, conventional.modelBytes);
+
     row(out, "sent by agents", bytesUp, conventional.bytesUp);
     row(out, "read by agents", bytesDown, conventional.bytesDown);
     row(

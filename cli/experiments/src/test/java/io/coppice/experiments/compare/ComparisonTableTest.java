@@ -34,13 +34,13 @@ class ComparisonTableTest {
         .isEqualToNormalizingNewlines(
             """
 
-                              round     score  density     model      data      time estimated
-            none                  2    0.9000   1.0000   40.4 kB    600 kB    6.00 s      0:30
-            prunefl               0    0.8560   0.2500   11.7 kB   40.0 kB    4.50 s    1.00 s
+                              round     score  density parameters      data      time estimated
+            none                  2    0.9000   1.0000     40,400    600 kB    6.00 s      0:30
+            prunefl               0    0.8560   0.2500     11,650   40.0 kB    4.50 s    1.00 s
 
             Until accuracy 0.85:
-            prunefl               0    0.8560   0.2500   11.7 kB   40.0 kB    4.50 s    1.00 s
-            none                  2    0.9000   1.0000   40.4 kB    600 kB    6.00 s      0:30
+            prunefl               0    0.8560   0.2500     11,650   40.0 kB    4.50 s    1.00 s
+            none                  2    0.9000   1.0000     40,400    600 kB    6.00 s      0:30
             """);
   }
 
@@ -49,7 +49,7 @@ class ComparisonTableTest {
     assertThat(table(0.5, 0.9).csv())
         .isEqualTo(
             """
-            policy,until,round,score,density,model_bytes,bytes,seconds,estimated_seconds
+            policy,until,round,score,density,parameters,bytes,seconds,estimated_seconds
             none,end,2,0.9,1.0,40400,600000,6.0,30.0
             none,0.5,1,0.5,1.0,40400,400000,4.0,20.0
             none,0.9,2,0.9,1.0,40400,600000,6.0,30.0

@@ -55,6 +55,8 @@ public final class OnnxFile {
   /** Protocol Buffers must stay below 2 GiB. This leaves 1 MiB for the graph. */
   private static final long MOST_PARAMETER_BYTES = (1L << 31) - (1L << 20);
 
+  private static final int MANY_ZEROS_PERCENT = 25;
+
   /** How a file may differ from the usual one. */
   public enum Variant {
     /** Only the network, without the preparation of a table's cells. */
@@ -81,6 +83,33 @@ public final class OnnxFile {
   public static void write(
       TrainedModel model, String coppiceVersion, Path file, Set<Variant> variants)
       throws IOException {
+    ModelProto onnx = proto(model, coppiceVersion, variants);
+    try (OutputStream stream = new BufferedOutputStream(Files.newOutputStream(file))) {
+      onnx.writeTo(stream);
+    }
+  }
+
+  /**
+   * The bytes of the usual file.
+   *
+   * @throws IllegalArgumentException if the model is too large for the format
+   */
+  public static long size(TrainedModel model, String coppiceVersion) {
+    return proto(model, coppiceVersion, Set.of()).getSerializedSize();
+  }
+
+  /** The way to a smaller file, in sentences; empty unless the model's file has many zeros. */
+  public static Optional<String> adviceOnSize(TrainedModel model) {
+    return Optional.of(Math.round(100 * (1 - model.mask().density())))
+        .filter(percent -> percent >= MANY_ZEROS_PERCENT)
+        .map(
+            percent ->
+                percent
+                    + " % of its weights are zeros. For a small file, compress it with gzip, or train with --pruning units.");
+  }
+
+  private static ModelProto proto(
+      TrainedModel model, String coppiceVersion, Set<Variant> variants) {
     checkSize(model.layout());
     ModelProto.Builder onnx =
         (model.architecture().onnx() == null ? own(model) : given(model))
@@ -98,9 +127,7 @@ public final class OnnxFile {
     if (variants.contains(Variant.FLOAT16)) {
       HalfPrecision.convert(onnx.getGraphBuilder());
     }
-    try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
-      onnx.build().writeTo(out);
-    }
+    return onnx.build();
   }
 
   /**

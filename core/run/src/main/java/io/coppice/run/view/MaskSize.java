@@ -51,13 +51,4 @@ public record MaskSize(
   public double density() {
     return (double) Arrays.stream(keptPerLayer).sum() / layout.prunableSize();
   }
-
-  /**
-   * Bytes of the stored model: active values, and a bitmap per layer unless every weight is active.
-   */
-  public long modelBytes() {
-    boolean full = activeParameters == layout.size();
-    long bitmaps = full ? 0 : layout.prunable().stream().mapToLong(l -> (l.size() + 7L) / 8).sum();
-    return bitmaps + (long) Float.BYTES * activeParameters;
-  }
 }
