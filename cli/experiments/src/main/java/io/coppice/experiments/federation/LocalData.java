@@ -154,7 +154,10 @@ public final class LocalData {
     boolean hasDefaults = DataDefaults.exist(found, samples(parts));
     // Few groups cannot be shared unevenly, and numbers have no classes to share.
     int groups = found.groups().length;
-    boolean isEven = hasDefaults || found.target().isPresent() || 2 * groups <= found.size();
+    boolean isEven =
+        DataDefaults.areSharedEvenly(found, samples(parts))
+            || found.target().isPresent()
+            || 2 * groups <= found.size();
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     this.partitioner = UserError.reading("--partition", () -> Partitioners.parse(partition));
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));

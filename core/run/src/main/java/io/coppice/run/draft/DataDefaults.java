@@ -44,6 +44,11 @@ public final class DataDefaults {
   /** The longer side of a photo has at least so many pixels. Digits and icons have fewer. */
   private static final int PHOTO = 48;
 
+  private static final int LENET_SIDE = 32;
+
+  /** With fewer images, the agent that prunes first would learn its own by heart. */
+  private static final int FEW_IMAGES = 10_000;
+
   /** What happens instead of federated statistics. */
   public static final String WITHOUT_STATISTICS =
       "Columns, words and knots come from --data alone.";
@@ -259,11 +264,24 @@ public final class DataDefaults {
         "--data",
         () ->
             input(draft)
-                .or(
-                    () ->
-                        Optional.of(MobileNet.USUAL_INPUT).filter(_ -> takesMobileNet(data, draft)))
+                .or(() -> usualInput(data, draft))
                 .map(input -> data.shaped(input, draft.data("pictures").imageFit()))
                 .orElse(data));
+  }
+
+  /** With larger images, LeNet-5's first linear layer grows until it learns them by heart. */
+  private static Optional<Shape> usualInput(Dataset data, RunDraft draft) {
+    if (takesMobileNet(data, draft)) {
+      return Optional.of(MobileNet.USUAL_INPUT);
+    }
+    int side = Math.min(data.height(), data.width());
+    return data.areResizable() && side >= PHOTO && draft.text(NETWORK).equals(Optional.of("lenet5"))
+        ? Optional.of(
+            new Shape(
+                data.channels(),
+                data.height() * LENET_SIDE / side,
+                data.width() * LENET_SIDE / side))
+        : Optional.empty();
   }
 
   /** What the draft's network takes; empty if the data decides it. */
@@ -326,6 +344,11 @@ public final class DataDefaults {
    * @param samples of all agents
    */
   public static boolean exist(Dataset data, int samples) {
+    return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
+  }
+
+  /** Whether agents in one process get the same mix of classes: tables, and very few images. */
+  public static boolean areSharedEvenly(Dataset data, int samples) {
     return data.height() == 1 || samples < SMALL;
   }
 
@@ -368,6 +391,13 @@ public final class DataDefaults {
             new Choice("training.local-steps", String.valueOf(steps), size),
             rounds(data, rows),
             new Choice("pruning.initial", "false", "the network is small"));
+    if (data.areResizable() && input(draft).isEmpty() && !takesMobileNet(data, draft)) {
+      String shape = List.of(data.channels(), data.height(), data.width()).toString();
+      return Stream.concat(
+              choices.stream(),
+              Stream.of(new Choice("model.input", shape, "channels, height, width")))
+          .toList();
+    }
     return areRows(data)
         ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows, data.classes()))).toList()
         : choices;
@@ -390,7 +420,7 @@ public final class DataDefaults {
 
   private static Choice rounds(Dataset data, int rows) {
     if (rows >= SMALL) {
-      return new Choice("rounds", "50", "a table");
+      return new Choice("rounds", "50", data.height() == 1 ? "a table" : "few images");
     }
     return new Choice("rounds", "30", data.height() == 1 ? "a small table" : "few images");
   }

@@ -77,6 +77,13 @@ class PretrainedTest {
   }
 
   @Test
+  void lenetGetsSmallPhotos() throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.network=lenet5"), 200, 2);
+
+    assertThat(draft.complete().getArchitecture().getInputShape()).containsExactly(1, 32, 32);
+  }
+
+  @Test
   void aFileWithOtherClassesGetsANewHead() throws IOException {
     RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, 3);
 
