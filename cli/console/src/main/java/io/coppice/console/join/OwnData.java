@@ -150,7 +150,11 @@ public final class OwnData {
   /** The partner's test data, which no run trains on; empty if it has none. */
   Optional<Dataset> test(RunDefinition run, Consumer<String> say) {
     try {
-      Datasets.Parts parts = Datasets.parts(path, run.dataSpec().label());
+      Optional<String> label = run.dataSpec().label();
+      Datasets.Parts parts =
+          newest().areResizable()
+              ? Datasets.partsWith(newest(), path, label)
+              : Datasets.parts(path, label);
       if (parts.isHeldOut()) {
         return Optional.empty();
       }

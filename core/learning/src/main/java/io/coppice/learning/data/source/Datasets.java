@@ -171,6 +171,16 @@ public final class Datasets {
         path, () -> parts(path, Formats.at(path, folder -> TableOptions.in(folder, label)), sites));
   }
 
+  /** The same if the training data are in memory already. Decoding photos again takes minutes. */
+  public static Parts partsWith(Dataset train, Path path, Optional<String> label) {
+    return reading(
+        path,
+        () -> {
+          DataSource files = Formats.at(path, folder -> TableOptions.in(folder, label));
+          return parts(path, new DataSource(() -> train, files.test()), _ -> Map.of());
+        });
+  }
+
   private static Parts parts(
       Path path, DataSource source, Function<Dataset, Map<String, int[]>> sites) {
     Dataset found = source.train().get();
