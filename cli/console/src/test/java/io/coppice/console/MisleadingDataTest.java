@@ -11,6 +11,7 @@ import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -63,7 +64,7 @@ class MisleadingDataTest {
         CommandRun.of("data", "check", CASES.resolve("ten-colours").toString(), "--definition");
     Path file = Files.writeString(directory.resolve("run.yaml"), run.out());
     assertThat(LogData.read(new RunDraft().file(file).complete().build()).scaling())
-        .isEqualTo(PixelScaling.none(3));
+        .isEqualTo(new PixelScaling(List.of(0.47, 0.47, 0.55), List.of(0.23, 0.1, 0.23)));
   }
 
   @Test

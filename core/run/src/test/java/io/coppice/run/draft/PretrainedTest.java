@@ -17,15 +17,19 @@ import io.coppice.learning.nn.Loss;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.training.Predictor;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.CachedFile;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
@@ -93,6 +97,25 @@ class PretrainedTest {
     assertThat(run.getData().getMeans()).isEqualTo(PixelScaling.IMAGENET.means());
     assertThat(draft.weights(run).apply(1)).isNotEmpty();
     assertThat(draft.aboutNetwork().orElseThrow()).contains("is replaced by a new head for 3");
+  }
+
+  @Test
+  void aNewHeadGrowsInASeries() throws IOException {
+    RunDefinition first =
+        RunDefinition.of(
+            suited(new RunDraft().set("model.file=" + RESNET), 64, 3).complete().build(), 0);
+    EarlierRound from = new EarlierRound("first", 0, ByteBuffer.allocate(32));
+
+    RunDraft next =
+        Continuation.network(
+            Continuation.settings(new RunDraft(), first, false),
+            first,
+            from,
+            Mask.full(first.layout()),
+            List.of("new"));
+
+    assertThat(next.hasNewHead()).isFalse();
+    assertThat(RunDefinition.architecture(next.complete().build()).classes()).isEqualTo(4);
   }
 
   @Test
