@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -122,7 +123,10 @@ public final class CFile {
         .formatted(
             quoted(model.run()),
             model.round(),
-            model.privacy().isEmpty() ? "" : "\n * " + quoted(model.privacy()),
+            Stream.of(model.privacy(), model.source())
+                .filter(text -> !text.isEmpty())
+                .map(text -> "\n * " + quoted(text))
+                .collect(Collectors.joining()),
             in.height() + " x " + in.width() + " values, row by row, for",
             String.join("\n *   ", inputs),
             classes.isEmpty()

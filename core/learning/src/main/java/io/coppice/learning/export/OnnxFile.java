@@ -161,7 +161,11 @@ public final class OnnxFile {
           about.get(RUN),
           Integer.parseInt(about.get(ROUND)),
           Integer.parseInt(about.get(MASK_VERSION)),
-          new Architecture(about.get(NETWORK), read.stack(), null),
+          // The graph keeps the credit for pretrained weights.
+          new Architecture(
+              about.get(NETWORK),
+              read.stack(),
+              about.containsKey(OnnxNetwork.SOURCE) ? read.onnx() : null),
           Loss.valueOf(about.get(OnnxNetwork.LOSS)),
           // The last layer already gives numbers in their unit.
           data.target().map(t -> data.predicting(new Target(0, 1, t.unit()))).orElse(data),

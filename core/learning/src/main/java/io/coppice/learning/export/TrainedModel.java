@@ -11,8 +11,10 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.training.Predictor;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A trained model with everything that predictions need.
@@ -100,5 +102,12 @@ public record TrainedModel(
   /** Bytes of all parameters as float32. */
   public long denseBytes() {
     return (long) Float.BYTES * parameters.length;
+  }
+
+  /** Who made the pretrained weights that the model began with; empty if nobody is named. */
+  public String source() {
+    return Optional.ofNullable(architecture.onnx())
+        .map(graph -> OnnxNetwork.of(graph).metadata().get(OnnxNetwork.SOURCE))
+        .orElse("");
   }
 }

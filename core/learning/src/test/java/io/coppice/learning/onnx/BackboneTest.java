@@ -2,17 +2,28 @@ package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.export.CFile;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.Loss;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -88,11 +99,26 @@ class BackboneTest {
   }
 
   @Test
-  void modelsFromMobileNetNameTheirSource() {
+  void modelsFromMobileNetNameTheirSource(@TempDir Path directory) throws IOException {
     Architecture grown = MobileNet.withoutWeights(new Shape(3, 75, 100)).withHead(2).withClasses(3);
 
     assertThat(grown.layout().prunable().getLast().shape()).containsExactly(3, 256);
-    assertThat(OnnxNetwork.of(grown.onnx()).metadata().get(OnnxNetwork.SOURCE))
+    Path file = directory.resolve("model.onnx");
+    OnnxFile.write(
+        new TrainedModel(
+            "r",
+            0,
+            0,
+            grown,
+            Loss.SOFTMAX_CROSS_ENTROPY,
+            DataSpec.numbered(3).scaledBy(PixelScaling.none(3)),
+            Mask.full(grown.layout()),
+            InitialParameters.of(grown, 0),
+            "",
+            List.of()),
+        "1",
+        file);
+    assertThat(new CFile(CompactModel.of(OnnxFile.read(file)), true).text("m"))
         .contains("Google", "Apache-2.0");
   }
 }
