@@ -192,8 +192,8 @@ public final class VideoPrediction implements AutoCloseable {
     err.printf(
         "Frames: %s in %s s, %s of them skipped.",
         Figures.count(frames), Figures.decimals(seconds, 1), Figures.count(frames - taken));
-    long[] sorted = Arrays.stream(nanos).limit(taken).sorted().toArray();
-    if (taken > 0) {
+    if (taken >= nanos.length) {
+      long[] sorted = Arrays.stream(nanos).sorted().toArray();
       err.printf(
           " Without decoding, the model could take %s per second.",
           Figures.count(Math.round(1e9 / sorted[sorted.length / 2])));
