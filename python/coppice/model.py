@@ -56,7 +56,9 @@ class ModelFold:
         self.mask = self.read_mask(self.masks[self.mask_version])
         values = joined(self.checkpoint)
         self.parameters = values[:len(self.mask)]
-        self.moments = values[len(self.mask):].reshape(-1, len(self.mask))  # of the server's optimiser
+        has_length = long_sums(self.run) != "TAKE" and self.round > 0
+        self.usual = float(values[-1]) if has_length else 0.0  # length of a sum
+        self.moments = values[len(self.mask):len(values) - has_length].reshape(-1, len(self.mask))  # the optimiser's
         self.first_round = self.round
         self.first_model = start_digest(self.masks[self.mask_version]["digest"], values)
         self.learned = np.concatenate([  # running statistics of normalisations are means already
@@ -96,12 +98,14 @@ class ModelFold:
         if self.deltas and closed.get("deltasDigest", b"") not in (b"", self.deltas):
             raise ValueError(f"the aggregates of round {self.round - 1} are not those that the ledger names")
         self.deltas = hashlib.sha256(b"".join(shard["digest"] for shard in ordered)).digest()
-        step, moments = server_step(
-            self.run, joined(ordered), self.moments[:, self.mask], self.learned[self.mask])
-        self.parameters = self.parameters.copy()  # others may still train from the old ones
-        self.parameters[self.mask] += step
-        self.moments = np.zeros((len(moments), len(self.mask)), np.float32)
-        self.moments[:, self.mask] = moments
+        mean = joined(ordered)
+        skips, self.usual = length_limit(self.run, self.round, mean, self.usual)
+        if not skips:
+            step, moments = server_step(self.run, mean, self.moments[:, self.mask], self.learned[self.mask])
+            self.parameters = self.parameters.copy()  # others may still train from the old ones
+            self.parameters[self.mask] += step
+            self.moments = np.zeros((len(moments), len(self.mask)), np.float32)
+            self.moments[:, self.mask] = moments
         del self.aggregates[self.round], self.closed[self.round]
         self.round += 1
         return True
@@ -125,6 +129,29 @@ def newest_checkpoint(shards: Iterable[Record], masks: dict[int, Record]) -> lis
         version for version, parts in found.items()
         if version[1] in masks and len(parts) == next(iter(parts.values()))["shards"]]
     return [shard for _, shard in sorted(found[max(complete)].items())] if complete else []
+
+
+def long_sums(run: Record) -> str:
+    """What happens to a sum that is far too long. Exact sums always count."""
+    rule: str = run["training"].get("longSums", "TAKE")
+    return "TAKE" if rule == "TAKE" or run["encoding"]["aggregate"] == "INT64" else rule
+
+
+def length_limit(run: Record, number: int, mean: Floats, usual: float) -> tuple[bool, float]:
+    """Whether a round's mean is skipped, and the usual length after it (docs/log-format.md#long-sums)."""
+    rule = long_sums(run)
+    if rule == "TAKE" or number < 0:
+        return False, usual
+    length = float(np.sqrt(np.cumsum(np.square(mean, dtype=np.float64))[-1]))  # np.sum adds in another order
+    path = run["training"]["learningRate"] * run["training"]["localSteps"]
+    first = path if rule == "SKIP" else length
+    expected = max(usual, 0.1 * path) if usual else first
+    skips = length > 5 * expected
+    usual = float(np.float32(2 * expected if skips else max(length, 0.8 * usual)))
+    decisions = run["pruning"]["decisions"]
+    if decisions and number in range(decisions["first"], decisions["last"] + 1, decisions["every"]):
+        usual = float(np.float32(max(usual, path))) if rule == "SKIP" else 0.0
+    return skips, usual
 
 
 def server_step(run: Record, mean: Floats, moments: Floats, learned: Flags) -> tuple[Floats, Floats]:

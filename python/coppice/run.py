@@ -15,7 +15,8 @@ MOST_VOID_ROUNDS = 3  # in a row; then a private run opens no more
 KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
     "TrainingRun": "initialPruning shardValues checkpointEvery initialSeed start signatures trustedKeys privacy model"
                    " data algorithm",
-    "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights weightDecay",
+    "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights weightDecay"
+                     " longSums",
     "Participation": "participants",
     "PruningPolicy": "maxDensity importance targetDensity decisions importanceShare targetCost",
     "Evaluation": "patience",

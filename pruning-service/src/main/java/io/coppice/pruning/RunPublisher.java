@@ -26,6 +26,7 @@ import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunContext;
+import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -300,6 +301,12 @@ final class RunPublisher extends RunWorker {
   public void folded(FoldedRound folded) {
     int round = folded.round();
     try (RunContext _ = RunContext.of(run.id(), round)) {
+      if (folded.isSkipped()) {
+        LOG.warn("run {} round {}: skipped a sum that is far too long", run.id(), round);
+        writer.begin();
+        writer.sendMetric(log.serdes(), new SumSkipped(round));
+        writer.commit();
+      }
       if (RunDefinition.isProposal(round)) {
         due = new Due(folded.closed(), folded.proposed(), null, null);
       } else if (run.newMaskAfter(round)) {

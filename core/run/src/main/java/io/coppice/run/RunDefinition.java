@@ -21,6 +21,7 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Partner;
@@ -368,7 +369,15 @@ public record RunDefinition(
    * @param round starts from the checkpoint
    */
   public int checkpointValues(int round) {
-    return layout.size() * (round > 0 ? 1 + momentsPerParameter() : 1);
+    int remembered = layout.size() * momentsPerParameter() + (skipsLongSums() ? 1 : 0);
+    return layout.size() + (round > 0 ? remembered : 0);
+  }
+
+  /**
+   * Whether a far too long aggregate changes nothing. Checkpoints then end with the usual length.
+   */
+  public boolean skipsLongSums() {
+    return definition.getTraining().getLongSums() != LongSums.TAKE && !hasExactSums();
   }
 
   /** {@link #INITIAL_PRUNING_ROUND} or 0. */

@@ -21,6 +21,9 @@ public interface ServerStep {
     return mean;
   }
 
+  /** Takes the place of {@link #apply} in a round that changes nothing. */
+  default void skip() {}
+
   /** From now on, another mask applies. */
   default void use(Mask mask) {}
 

@@ -20,6 +20,8 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LayerMask;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.Regrow;
@@ -272,10 +274,14 @@ final class Proof {
     assertThat(log.masks().getFirst().getLayers()).isEqualTo(LogTensors.toLog(mask));
     isTheCheckpoint(run.firstRound(), parameters);
     float[][] moments = new float[run.momentsPerParameter()][parameters.length];
+    float[] usual = new float[run.skipsLongSums() ? 1 : 0];
     for (RoundClosed round : closed.values()) {
       float[] before = parameters.clone();
       float[] active = joined(round.getRound(), ShardKind.DELTA, mask.activeParameters());
       boolean isStep = round.getRound() >= 0;
+      if (isStep && usual.length > 0 && isTooLong(round.getRound(), active, usual)) {
+        Arrays.fill(active, 0);
+      }
       mask.scatterAdd(isStep ? step(active, mask, moments) : active, parameters);
       int next = round.getRound() + 1;
       if (run.newMaskAfter(round.getRound())) {
@@ -298,9 +304,25 @@ final class Proof {
           mask.zeroPruned(moment);
         }
       }
-      isTheCheckpoint(next, next > 0 ? joined(parameters, moments) : parameters);
+      isTheCheckpoint(next, next > 0 ? joined(parameters, moments, usual) : parameters);
     }
     assertThat(maskByRound.keySet()).containsExactly(run.firstRound());
+  }
+
+  /** The rule for long sums. Changes the usual length. */
+  private boolean isTooLong(int round, float[] mean, float[] usual) {
+    LocalTraining training = run.definition().getTraining();
+    boolean trustsFirst = training.getLongSums() == LongSums.SKIP_LATER;
+    double p = training.getLearningRate() * training.getLocalSteps();
+    double length =
+        Math.sqrt(
+            IntStream.range(0, mean.length)
+                .mapToDouble(i -> mean[i])
+                .reduce(0, (sum, v) -> sum + v * v));
+    double e = usual[0] > 0 ? Math.max(usual[0], 0.1 * p) : trustsFirst ? length : p;
+    double next = length > 5 * e ? 2 * e : Math.max(length, 0.8 * usual[0]);
+    usual[0] = (float) (!run.newMaskAfter(round) ? next : trustsFirst ? 0 : Math.max(next, p));
+    return length > 5 * e;
   }
 
   /** The server optimiser, one parameter after the other. Changes the moments. */
@@ -342,8 +364,10 @@ final class Proof {
     return IntStream.range(0, factors.length).filter(i -> factors[i] == 1).toArray();
   }
 
-  private static float[] joined(float[] parameters, float[][] moments) {
-    float[] all = Arrays.copyOf(parameters, parameters.length * (1 + moments.length));
+  private static float[] joined(float[] parameters, float[][] moments, float[] usual) {
+    float[] all =
+        Arrays.copyOf(parameters, parameters.length * (1 + moments.length) + usual.length);
+    System.arraycopy(usual, 0, all, all.length - usual.length, usual.length);
     for (int m = 0; m < moments.length; m++) {
       System.arraycopy(moments[m], 0, all, (m + 1) * parameters.length, parameters.length);
     }

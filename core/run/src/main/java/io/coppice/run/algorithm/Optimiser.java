@@ -62,6 +62,11 @@ final class Optimiser implements ServerStep {
     return after;
   }
 
+  @Override
+  public void skip() {
+    isFresh = false;
+  }
+
   /** The step, unless that depends on earlier rounds. */
   @Override
   public float[] change(float[] mean) {

@@ -5,6 +5,7 @@ import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.TrainingRun;
 import java.util.LinkedHashMap;
@@ -74,7 +75,10 @@ public final class SettingsText {
   public static Optional<String> difference(TrainingRun one, TrainingRun other) {
     boolean isSameData =
         RunDefinition.of(one, 0).dataSpec().equals(RunDefinition.of(other, 0).dataSpec());
+    // A run from before this setting must still be resumed by the command that has started it.
+    boolean takesAll = one.getTraining().getLongSums() == LongSums.TAKE;
     return Settings.ALL.stream()
+        .filter(setting -> !takesAll || !setting.key().equals(Settings.LONG_SUMS))
         .filter(setting -> !isSameData || !setting.key().startsWith("data."))
         .filter(setting -> !isSame(setting.value(one), setting.value(other)))
         .map(setting -> difference(setting, text(setting, one), text(setting, other)))

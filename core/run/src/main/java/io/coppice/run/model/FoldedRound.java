@@ -43,6 +43,12 @@ public record FoldedRound(
     return closed.getRound();
   }
 
+  /** Whether the aggregate was far too long, and has changed nothing. */
+  @SuppressWarnings("ReferenceEquality") // every step makes a new array
+  public boolean isSkipped() {
+    return after == before;
+  }
+
   /** This round as the input of a mask decision. */
   public RoundOutcome outcome(RunDefinition run, CostModel cost) {
     return new RoundOutcome(run, cost, round(), mask, before, delta, after, upload, probe(probes));

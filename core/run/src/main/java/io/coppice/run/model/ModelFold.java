@@ -64,10 +64,11 @@ public final class ModelFold {
 
   private record Reported(int round, ProbeLosses probe, List<LayerMask> proposedMask) {}
 
-  /** Never changed, because others may still train from it. Every round creates a new one. */
+  /** Never changed, because others may still train from it. A round creates a new one. */
   private float[] parameters;
 
   private final ServerStep server;
+  private final LengthLimit limit;
   private Mask mask;
   private int maskVersion;
   private int nextRound;
@@ -109,6 +110,7 @@ public final class ModelFold {
     this.listener = listener;
     this.ignored = ignored;
     this.server = run.algorithm().server(run);
+    this.limit = new LengthLimit(run);
   }
 
   /** Whether the fold has started from a checkpoint. */
@@ -137,11 +139,11 @@ public final class ModelFold {
   }
 
   /**
-   * All that the next round depends on, as checkpoints hold it: parameters, then the optimiser's
-   * moments.
+   * All that the next round depends on, as checkpoints hold it: parameters, the optimiser's
+   * moments, and the usual length of a sum.
    */
   public float[] checkpoint() {
-    return server.checkpoint(parameters, mask);
+    return limit.checkpoint(nextRound, server.checkpoint(parameters, mask));
   }
 
   public Mask mask() {
@@ -173,7 +175,7 @@ public final class ModelFold {
     this.parameters = checkpoint.length == size ? checkpoint : Arrays.copyOf(checkpoint, size);
     this.maskVersion = maskVersion;
     this.mask = LogTensors.fromLog(run.layout(), masks.get(maskVersion).getLayers());
-    this.server.restore(checkpoint, mask);
+    this.server.restore(limit.restore(round, checkpoint), mask);
     this.nextRound = round;
     this.firstRound = round;
     forgetBefore(round, maskVersion);
@@ -272,16 +274,20 @@ public final class ModelFold {
     Values values = run.hasExactSums() ? aggregate.sum() : new Values.Mean(aggregate.join());
     boolean decides = detail == FoldDetail.DECISIONS && run.decisions().contains(nextRound);
 
-    float[] delta = null;
-    if (decides) {
-      delta = new float[parameters.length];
+    boolean skips = limit.skips(nextRound, values);
+    float[] delta = decides ? new float[parameters.length] : null;
+    if (decides && !skips) {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;
     List<ProbeLosses> probes = decides && isProbed() ? probes(round) : List.of();
     Mask proposed = isProposal() ? proposed(round) : null;
     float[] before = parameters;
-    parameters = server.apply(nextRound, values, mask, before);
+    if (skips) {
+      server.skip();
+    } else {
+      parameters = server.apply(nextRound, values, mask, before);
+    }
     return new FoldedRound(
         round, mask, before, parameters, delta, upload, probes, proposed, deltasDigest);
   }
@@ -347,7 +353,7 @@ public final class ModelFold {
    */
   public float[] checkpointUnder(MaskPublished published) {
     Mask next = LogTensors.fromLog(run.layout(), published.getLayers());
-    return server.checkpoint(regrown(next), next);
+    return limit.checkpoint(nextRound, server.checkpoint(regrown(next), next));
   }
 
   private float[] regrown(Mask next) {

@@ -15,6 +15,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Partner;
@@ -60,6 +61,7 @@ public final class Settings {
 
   public static final String ALGORITHM = "algorithm";
   public static final String EPSILON = "privacy.epsilon";
+  public static final String LONG_SUMS = "training.long-sums";
 
   /**
    * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
@@ -438,6 +440,13 @@ public final class Settings {
                   "Share of the importance that agents send, the largest first; for sparse-ufloat8")
               .in("pruning.importanceShare"),
           Setting.of(
+                  LONG_SUMS,
+                  choice(LongSums.values()),
+                  "take",
+                  "Whether a sum that is far longer than those before is skipped; skip-later trusts the"
+                      + " first under each mask. Private runs skip by default")
+              .otherwise(Settings::usualLongSums),
+          Setting.of(
               "checkpoint-every",
               atLeast(1),
               "50",
@@ -455,6 +464,20 @@ public final class Settings {
       ALL.stream().collect(Collectors.toMap(Setting::key, setting -> setting));
 
   private Settings() {}
+
+  /** Nobody knows how long the first sum is with noise, running statistics or a foreign network. */
+  private static String usualLongSums(TrainingRun run) {
+    if (run.getPrivacy() == null || run.getEncoding().getAggregate() == TensorEncoding.INT64) {
+      return "take";
+    }
+    boolean isKnown =
+        !RunDefinition.hasDifferentialPrivacy(run)
+            && ImportedNetwork.isBuiltIn(run)
+            && has(
+                run,
+                network -> network.layout().tensors().stream().allMatch(t -> t.role().learned()));
+    return isKnown ? "skip" : "skip-later";
+  }
 
   private static String usualNetwork(TrainingRun run) {
     return DataSettings.haveRamps(run)

@@ -1,6 +1,7 @@
 package io.coppice.run.view;
 
 import io.coppice.run.user.Figures;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -22,13 +23,28 @@ public record Assessment(Level level, String text) {
     UNTESTED,
     /** The run's first model stays its best, though the last is worse only by chance. */
     NO_GAIN,
+    /** Sums were skipped. The tests, if any, show no harm. */
+    SKIPPED,
     /** The last model is bad. The best one may still be of use. */
     WORSE,
     /** Even the best model is no better than guessing. */
     USELESS
   }
 
+  /** Judges a run. Before its end, only skipped sums are told. */
   public static Assessment of(RunView run) {
+    Assessment model = ofModel(run);
+    List<String> rounds = run.skipped().stream().map(String::valueOf).toList();
+    if (rounds.isEmpty()) {
+      return model;
+    }
+    String text =
+        "Skipped %s, far too long (round %s): somebody may send wrong updates. %s"
+            .formatted(Figures.count(rounds.size(), "sum"), Figures.list(rounds, 5), model.text);
+    return new Assessment(model.isWarning() ? model.level : Level.SKIPPED, text.strip());
+  }
+
+  private static Assessment ofModel(RunView run) {
     if (run.finished().isEmpty()
         || run.lastClosedRound() < 0
         || !run.run().algorithm().trainsNetwork()) {
@@ -92,7 +108,7 @@ public record Assessment(Level level, String text) {
 
   /** Whether somebody should look for a cause. */
   public boolean isWarning() {
-    return level == Level.WORSE || level == Level.USELESS;
+    return level == Level.SKIPPED || level == Level.WORSE || level == Level.USELESS;
   }
 
   /** The text as a line for a terminal, if there is any. */

@@ -133,7 +133,11 @@ public record RunStatus(
     }
     return Optional.of(run.definition().getArchitecture().getNetwork())
         .filter("tabular"::equals)
-        .map(name -> "the network " + name);
+        .map(name -> "the network " + name)
+        .or(
+            () ->
+                Optional.of("runs without '--set training.long-sums=take'")
+                    .filter(_ -> run.skipsLongSums()));
   }
 
   private static String next(RunView run) {

@@ -33,6 +33,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateRejected;
@@ -50,7 +51,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -134,6 +137,7 @@ public final class RunView implements AutoCloseable {
   /** By agent or keeper. */
   private final Map<String, String> versions = new HashMap<>();
 
+  private final SortedSet<Integer> skipped = new TreeSet<>();
   private boolean isArchived;
   private RoundOpened opened;
   private RunStopped stopped;
@@ -325,6 +329,7 @@ public final class RunView implements AutoCloseable {
           versions.put(event.getAgentId(), event.getVersion());
         }
       }
+      case SumSkipped event -> skipped.add(event.getRound());
       case RunArchived _ -> isArchived = true;
       default -> throw new IllegalStateException("unknown metric");
     }
@@ -495,6 +500,11 @@ public final class RunView implements AutoCloseable {
   /** The run's last event; empty before it. The last evaluation may come later, or never. */
   public Optional<RunFinished> finished() {
     return Optional.ofNullable(finished);
+  }
+
+  /** Rounds whose sum was far too long, and has changed nothing. */
+  SortedSet<Integer> skipped() {
+    return skipped.subSet(0, lastClosedRound() + 1);
   }
 
   /** Rejected updates by reason. */

@@ -16,14 +16,17 @@ import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.Regrow;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -35,6 +38,8 @@ import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ModelFoldTest {
 
@@ -162,6 +167,59 @@ class ModelFoldTest {
     history().forEach(record -> take(fold, record));
     assertThat(folded).containsExactly(3, 4);
     assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 8 + 16);
+  }
+
+  /** The lengths and their verdicts are also those of test_long_sums.py. */
+  @ParameterizedTest
+  @CsvSource({
+    "SKIP, PLAIN, x.x..xx.",
+    "SKIP, ADAM, x.x..xx.",
+    "SKIP_LATER, ADAM, ..x.....",
+    "TAKE, ADAM, ........"
+  })
+  void farTooLongSumsChangeNothingAlsoAfterACheckpoint(
+      LongSums rule, ServerOptimiser optimiser, String expected) {
+    TrainingRun definition =
+        Definitions.run("run")
+            .setRounds(8)
+            .setTraining(Definitions.training(10, 10, 0.1, 1.0))
+            .build();
+    definition.getTraining().setLongSums(rule);
+    definition.getTraining().setServerOptimiser(optimiser);
+    RunDefinition limited = RunDefinition.of(definition, 0);
+    Mask all = Mask.full(limited.layout());
+    double[] lengths = {6, 1, 90, 0, 1, 25, 25, 25};
+    StringBuilder verdicts = new StringBuilder();
+    ModelFold throughout =
+        started(
+            limited,
+            all,
+            0,
+            limited.initialParameters(),
+            round -> verdicts.append(round.isSkipped() ? 'x' : '.'));
+
+    for (int round = 0; round < lengths.length; round++) {
+      ModelFold restarted = started(limited, all, round, throughout.checkpoint(), _ -> {});
+      int values = all.activeParameters();
+      float value = (float) (lengths[round] / Math.sqrt(values));
+      for (ModelFold fold : List.of(throughout, restarted)) {
+        fold.onClosed(TestRecords.closed(limited, round, 0, all));
+        TestRecords.aggregate(limited, ShardKind.DELTA, round, 0, values, value)
+            .forEach(fold::onAggregate);
+      }
+      assertThat(restarted.checkpoint())
+          .hasSize(limited.checkpointValues(round + 1))
+          .isEqualTo(throughout.checkpoint());
+    }
+    assertThat(verdicts).hasToString(expected);
+  }
+
+  private static ModelFold started(
+      RunDefinition run, Mask mask, int round, float[] checkpoint, Consumer<FoldedRound> told) {
+    ModelFold fold = new ModelFold(run, FoldDetail.MODEL, told);
+    fold.onMask(TestRecords.published(0, 0, mask));
+    fold.restore(round, 0, checkpoint);
+    return fold;
   }
 
   @Test

@@ -36,6 +36,7 @@ import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
@@ -262,6 +263,17 @@ class RunViewTest {
     assertThat(next.bestRound()).map(RoundProgress::round).contains(-1);
     assertThat(Assessment.of(next).level()).isEqualTo(Assessment.Level.NO_GAIN);
     assertThat(Continuation.source("last", List.of(good, next), next)).isSameAs(next);
+  }
+
+  @Test
+  void skippedSumsAreAWarningEvenIfTheModelIsGood() {
+    RunView view = finished("run", null, right(90, 90, 0.3), right(90, 90, 0.3));
+    for (int round : List.of(1, 1, 7)) {
+      take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new SumSkipped(round)));
+    }
+
+    assertThat(Assessment.of(view).line().orElseThrow())
+        .startsWith("Warning: Skipped 1 sum, far too long (round 1)");
   }
 
   private String level(Evaluation... evaluations) {

@@ -1,0 +1,78 @@
+package io.coppice.run.model;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.Values;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.LongSums;
+import java.util.Arrays;
+
+/**
+ * Finds aggregates that are far longer than those before. In a private run, nothing else can stop a
+ * single bad update.
+ */
+/*
+ * All readers must decide alike, so docs/log-format.md#long-sums fixes the arithmetic. The limit
+ * doubles with each skipped round. So honest sums that have grown are soon taken again, and no
+ * definition can hold the model still in order to average many sums of it.
+ */
+final class LengthLimit {
+
+  /** Times the usual length. Honest sums jump by up to three, when a network begins to learn. */
+  private static final double MOST = 5;
+
+  /** The usual length shrinks slowly, because one short sum says little about the next. */
+  private static final double FADING = 0.8;
+
+  /** Late in a run, one hard sample multiplies a tiny sum. Such sums do no harm. */
+  private static final double LEAST_GRADIENT = 0.1;
+
+  private final RunDefinition run;
+
+  /** Euclidean norm; 0 while it is unknown. */
+  private float usual;
+
+  LengthLimit(RunDefinition run) {
+    this.run = run;
+  }
+
+  /** Takes the next aggregate, and returns whether the model must stay as it is. */
+  boolean skips(int round, Values aggregate) {
+    if (!run.skipsLongSums() || RunDefinition.isProposal(round)) {
+      return false;
+    }
+    double squares = 0;
+    for (double value : aggregate.floats()) {
+      squares += value * value;
+    }
+    double length = Math.sqrt(squares);
+    LocalTraining training = run.definition().getTraining();
+    double path = training.getLearningRate() * training.getLocalSteps();
+    double first = training.getLongSums() == LongSums.SKIP ? path : length;
+    double expected = usual == 0 ? first : Math.max(usual, LEAST_GRADIENT * path);
+    boolean skips = length > MOST * expected;
+    usual = (float) (skips ? 2 * expected : Math.max(length, FADING * usual));
+    if (run.newMaskAfter(round)) {
+      usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;
+    }
+    return skips;
+  }
+
+  /** Appends what it remembers to the checkpoint that a round starts from. */
+  float[] checkpoint(int round, float[] values) {
+    if (!run.skipsLongSums() || round <= 0) {
+      return values;
+    }
+    float[] all = Arrays.copyOf(values, values.length + 1);
+    all[values.length] = usual;
+    return all;
+  }
+
+  /** Resumes from a {@link #checkpoint}, and returns the other values. */
+  float[] restore(int round, float[] all) {
+    if (!run.skipsLongSums() || round <= 0) {
+      return all;
+    }
+    usual = all[all.length - 1];
+    return Arrays.copyOf(all, all.length - 1);
+  }
+}
