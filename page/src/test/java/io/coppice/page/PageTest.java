@@ -247,6 +247,24 @@ class PageTest {
   }
 
   @Test
+  void promisesNoTimeWhileARunStandsStill() throws Exception {
+    try (WrittenRun run = newRun("still", 100_000);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      Page page = context.newPage();
+      page.navigate(address("run/still"));
+      assertThat(page.locator("#first")).hasCount(0);
+      IntStream.range(0, 3).forEach(_ -> run.playRound(0.5));
+      run.write(run::open);
+      assertThat(page.locator(".lead")).containsText(" left.");
+
+      assertThat(page.locator(".state")).hasText("stands still");
+      assertThat(page.locator(".lead").innerText()).doesNotContain(" left.");
+      page.navigate(address(""));
+      assertThat(page.locator(".trouble")).containsText("still stands still. Round 3 has waited");
+    }
+  }
+
+  @Test
   void updatesKeepFocusAndScrollPosition() throws Exception {
     try (WrittenRun run = newRun("calm", 300);
         BrowserContext context = context(ColorScheme.LIGHT)) {

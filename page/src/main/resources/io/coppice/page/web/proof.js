@@ -26,6 +26,7 @@ export function proofView(live, redraw) {
       <p class="eyebrow"><a href=${`#/run/${id}`}>${id}</a></p>
       <h1>${verdict(proof)}</h1>
       <p class="lead">${evidence(proof)}</p>
+      ${status.warning ? html`<ul class="trouble"><li>${status.warning}</li></ul>` : nothing}
       <svg class="rings" aria-hidden="true">
         ${Array.from({ length: status.rounds - first }, (_, n) => {
           const x = `${(100 * n) / (status.rounds - first)}%`;

@@ -29,7 +29,7 @@ export function runView(live, redraw) {
   return html`
     <main class="run">
       ${hero(live, status, run, moment, redraw)}
-      ${moment.hasBegun ? html`${curves(status, moment)} ${layers(run, moment)}` : nothing}
+      ${moment.hasBegun ? html`${curves(status, moment)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
       ${people(run, moment)} ${versions(status)}
       ${moment.hasBegun ? timeline(moment) : nothing}
       ${run.ledger.length > 0 ? ledger(run) : nothing}
@@ -73,19 +73,21 @@ function momentOf(live, status, run) {
  */
 const isTold = (mask, round) => mask?.origin !== 'initial_pruning' || round < 0;
 
+const prunes = ({ policy, density }) => density < 1 || policy !== 'none';
+
+/** The server sends no news about a run that stands still, so the browser's clock decides. */
+export const standsStill = (status, now) => now > Date.parse(status.stallsAt);
+
 // The first screen
 
 function hero(live, status, run, moment, redraw) {
-  if (run.about.parameters < SMALL_NETWORK) {
-    moment.masks.forEach((mask) => maskBits(status.run, mask, redraw)); // the cursor may move fast
-  }
   return html`
-    <section class="hero">
+    <section class=${prunes(status) ? 'hero' : 'plain'}>
       <div class="words">
-        <p class="eyebrow">${status.run} <span class=${`state ${status.state}`}>${stateText(live, status)}</span></p>
+        <p class="eyebrow">${status.run} <span class=${`state ${standsStill(status, live.now()) ? 'stopped' : status.state}`}>${stateText(live, status)}</span></p>
         <h1>${headline(status, moment)}</h1>
         <div class="more">
-          <p class="lead">${sentence(status, moment)}</p>
+          <p class="lead">${sentence(live, status, moment)} ${origin(status)} ${status.note}</p>
           ${moment.hasBegun ? numbers(status, moment) : nothing} ${troubles(live, status, moment)}
           ${status.protection
             ? html`<p class="noise">${status.protection.join(' ')} <strong>In this run, ${status.spent}.</strong></p>`
@@ -95,35 +97,52 @@ function hero(live, status, run, moment, redraw) {
             : nothing}
         </div>
       </div>
-      <figure>
-        <coppice-stool
-          role="img"
-          aria-label=${`The model after ${roundName(moment.number)}: ${percent(moment.mask?.density)} of its weights are active.`}
-          .picture=${{
-            layers: run.about.layers,
-            mask: maskBits(status.run, moment.mask, redraw),
-            before: maskBits(status.run, moment.before, redraw),
-            agents: run.names,
-            fates: moment.attendance?.fates,
-            paces: paces(run, moment),
-          }}
-        ></coppice-stool>
-        <figcaption>${moment.mask ? legend(moment) : nothing}</figcaption>
-      </figure>
+      ${prunes(status) ? stool(status, run, moment, redraw) : nothing}
     </section>
   `;
+}
+
+function stool(status, run, moment, redraw) {
+  if (run.about.parameters < SMALL_NETWORK) {
+    moment.masks.forEach((mask) => maskBits(status.run, mask, redraw)); // the cursor may move fast
+  }
+  return html`
+    <figure>
+      <coppice-stool
+        role="img"
+        aria-label=${`The model after ${roundName(moment.number)}: ${percent(moment.mask?.density)} of its weights are active.`}
+        .picture=${{
+          layers: run.about.layers,
+          mask: maskBits(status.run, moment.mask, redraw),
+          before: maskBits(status.run, moment.before, redraw),
+          agents: run.names,
+          fates: moment.attendance?.fates,
+          paces: paces(run, moment),
+        }}
+      ></coppice-stool>
+      <figcaption>${moment.mask ? legend(moment) : nothing}</figcaption>
+    </figure>
+  `;
+}
+
+function origin({ from, firstScore, scoreName }) {
+  if (!from) return nothing;
+  const score = firstScore == null ? '' : `, at ${judged(scoreName, firstScore)}`;
+  return html`It began with the model of <a href=${`#/run/${from}`}>${from}</a>${score}.`;
 }
 
 function stateText(live, status) {
   if (!live.connected && status.state !== 'finished') return 'no connection; retrying';
   if (live.fault) return 'the log cannot be read';
   if (live.read < 1) return `reading the log, ${Math.floor(100 * live.read)}\u00a0%`;
+  if (standsStill(status, live.now())) return 'stands still';
   return status.finishedEarly ? 'finished early' : status.state;
 }
 
 function headline(status, { evaluated, hasBegun, mask, pinned }) {
   if (status.state === 'defined') return 'Waiting for an aggregator';
   if (status.state === 'waiting') {
+    if (status.doing.endsWith('keepers')) return 'Waiting for keepers';
     return html`Waiting for agents: <em>${status.agents}</em> of ${status.expectedAgents} have joined`;
   }
   const first = status.initialPruning;
@@ -132,19 +151,21 @@ function headline(status, { evaluated, hasBegun, mask, pinned }) {
   }
   if (!evaluated) return hasBegun ? 'No model was tested yet.' : 'The first round is being trained.';
   const score = evaluated.score == null ? `Loss ${decimals(evaluated.loss, 3)}` : judged(status.scoreName, evaluated.score);
+  if (!prunes(status)) return score;
   return mask.density === 1
     ? html`${score} with <em>all</em> weights`
     : html`${score} with <em>${roughly(mask.density)}</em> of the weights`;
 }
 
-function sentence(status, { hasBegun, number, pinned }) {
+function sentence(live, status, { hasBegun, number, pinned }) {
   if (status.agents < status.expectedAgents) {
     return `Then ${count(status.expectedAgents, 'agent')} train ${status.network} for ${count(status.rounds, 'round')}.`;
   }
   const after = !hasBegun || number < 0 ? '' : `After round ${number} of ${status.lastRoundNumber}. `;
   const policy =
-    status.policy === 'none' ? 'nothing is pruned' : `${status.policy} decides what is cut and what grows again`;
-  const left = status.secondsLeft >= 1 && !pinned ? ` About ${clock(status.secondsLeft)} left.` : '';
+    !prunes(status) ? 'nothing is pruned' : `${status.policy} decides what is cut and what grows again`;
+  const isMoving = live.connected && !standsStill(status, live.now());
+  const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
   return `${after}${count(status.agents, 'agent')} train ${status.network}; ${policy}.${left}`;
 }
 
@@ -153,7 +174,7 @@ function numbers(status, { round, evaluated, mask }) {
   return html`
     <dl class="numbers">
       ${answers(status, evaluated).map(([name, value]) => one(name, value))} ${one('loss', decimals(evaluated?.loss, 3))}
-      ${one('density', percent(mask?.density, 2))}
+      ${prunes(status) ? one('density', percent(mask?.density, 2)) : nothing}
       ${one('uploaded', round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
       ${one('round time', round?.seconds === undefined ? '–' : `${decimals(round.seconds, 2)}\u00a0s`)}
     </dl>
@@ -192,11 +213,12 @@ function troubles(live, status, { waiting }) {
   const missing = Object.entries(status.missing);
   const slow = Object.entries(status.slow);
   const isWaiting = waiting?.round >= 0 && (waiting.missing.length > 0 || waiting.unblinding);
-  if (missing.length + slow.length === 0 && !isWaiting) return nothing;
+  if (missing.length + slow.length === 0 && !isWaiting && !status.warning) return nothing;
   const more = status.missingNames - missing.length + status.slowNames - slow.length;
   return html`
     <ul class="trouble">
-      ${isWaiting ? html`<li class=${live.now() > waiting.deadlineAt ? '' : 'waiting'}>${waitingText(waiting, live.now())}</li>` : nothing}
+      ${status.warning ? html`<li>${status.warning}</li>` : nothing}
+      ${isWaiting ? html`<li class=${live.now() > waiting.deadlineAt || standsStill(status, live.now()) ? '' : 'waiting'}>${waitingText(waiting, live.now())}</li>` : nothing}
       ${missing.map(([name, why]) => html`<li><strong>${name}</strong> ${why}</li>`)}
       ${slow.map(([name, how]) => html`<li class="waiting"><strong>${name}</strong> ${how}</li>`)}
       ${more > 0 ? html`<li>${more} more</li>` : nothing}

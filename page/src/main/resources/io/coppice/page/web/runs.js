@@ -4,7 +4,8 @@ import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { repeat } from './lib/lit/directives/repeat.js';
 import { MOST_RUNS } from './compare.js';
 import { choose, route } from './route.js';
-import { waitingText } from './run.js';
+import { standsStill, waitingText } from './run.js';
+import { seriesView } from './series.js';
 import { ago, clock, count, roughly, scoreText } from './text.js';
 
 const RINGS = 5;
@@ -22,6 +23,7 @@ export function runsView(live) {
         : html`<ul class="trouble">
             ${calls.map(({ run, text }) => html`<li><a href=${`#/run/${run.run}`}>${run.run}</a> ${text}</li>`)}
           </ul>`}
+      ${seriesView(runs.toReversed())}
       <ul class="runs">
         ${repeat(runs, (run) => run.run, (run) => row(run, live.now(), chosen))}
       </ul>
@@ -43,14 +45,17 @@ function title(runs, live) {
 
 /** Problems that need attention. */
 function needs(run, now) {
-  if (run.state !== 'running') return [];
+  if (!['running', 'waiting'].includes(run.state)) return [];
   const found = Object.entries(run.missing).map(([name, why]) => `${name} ${why}`);
   const { open } = run;
   if (open && now > open.deadlineAt) {
     const late = clock((now - open.deadlineAt) / 1000);
     const updates = open.unblinding ? '' : ` with ${open.reported} of ${open.asked} updates`;
     found.push(`is ${late} past a deadline${updates}. ${waitingText(open, now)}`);
+  } else if (standsStill(run, now)) {
+    found.push(`stands still. ${open?.missing.length ? waitingText(open, now) : ''}`);
   }
+  if (run.warning) found.push(run.warning);
   return found;
 }
 
@@ -69,7 +74,7 @@ function row(run, now, chosen) {
       <a href=${`#/run/${run.run}`}>
         ${slice(run.density ?? 1)}
         <strong>${run.run}</strong>
-        <span class=${`state ${run.state}`}>${run.state}</span>
+        <span class=${`state ${run.warning ? 'stopped' : run.state}`}>${run.warning && run.finishedAt ? 'warning' : run.state}</span>
         <span>${run.closedRounds} of ${count(run.rounds, 'round')}</span>
         <span class="figure">${run.score == null ? nothing : html`${scoreText(run.scoreName, run.score)} <small>${run.scoreName}</small>`}</span>
         ${curve(run.curve)}

@@ -36,6 +36,10 @@ public final class RunJson {
     if (!assessment.text().isEmpty()) {
       node.put(assessment.isWarning() ? "warning" : "note", assessment.text());
     }
+    run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));
+    run.firstVerdict()
+        .filter(Verdict::isJudged)
+        .ifPresent(first -> node.put("firstScore", first.score()));
     run.spent()
         .ifPresent(
             spent ->
@@ -91,6 +95,9 @@ public final class RunJson {
                     .put("density", mask.density())
                     .put("activeParameters", mask.activeParameters()));
     run.newestClosedRound().ifPresent(last -> node.set("lastRound", of(last)));
+    TimeLeft.stallsAt(run)
+        .filter(_ -> run.standing() == RunView.Standing.RUNNING)
+        .ifPresent(at -> node.put("stallsAt", at.toString()));
     if (run.standing() == RunView.Standing.RUNNING && run.lastClosedRound() >= 0) {
       node.put("secondsPerRound", TimeLeft.recentSecondsPerRound(run));
       TimeLeft.seconds(run).ifPresent(left -> node.put("secondsLeft", left));

@@ -1,6 +1,8 @@
 package io.coppice.run.view;
 
+import java.time.Instant;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.OptionalDouble;
 
 /** Estimates the remaining time of a run from its rounds so far. */
@@ -10,6 +12,11 @@ public final class TimeLeft {
 
   /** Older rounds are not comparable: the mask or the machine's load has changed since. */
   private static final int MOST_COMPARED = 50;
+
+  /** A round with a mask decision may take so many usual ones. */
+  private static final int SLOWEST = 4;
+
+  private static final int GRACE_SECONDS = 10;
 
   private TimeLeft() {}
 
@@ -22,11 +29,24 @@ public final class TimeLeft {
         .orElse(0);
   }
 
-  /** Remaining seconds; empty before round 0 has closed. */
+  /** From when a run counts as standing still, unless another round opens. */
+  static Optional<Instant> stallsAt(RunView view) {
+    double[] rounds = view.seconds();
+    return view.newestRound()
+        .map(
+            round ->
+                rounds.length == 0
+                    ? round.getDeadlineAt()
+                    : round
+                        .getOpenedAt()
+                        .plusSeconds(GRACE_SECONDS + (long) (SLOWEST * usualSeconds(rounds))));
+  }
+
+  /** Remaining seconds; empty before round 0 has closed, and while the run stands still. */
   public static OptionalDouble seconds(RunView view) {
     double[] rounds = view.seconds();
     int left = view.lastRound() - view.lastClosedRound();
-    return rounds.length == 0
+    return rounds.length == 0 || stallsAt(view).filter(Instant.now()::isAfter).isPresent()
         ? OptionalDouble.empty()
         : OptionalDouble.of(left * usualSeconds(rounds));
   }
