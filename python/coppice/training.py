@@ -444,16 +444,21 @@ class TorchTrainer:
         return gradients, total
 
     def test(self, parameters: Floats) -> Tested | None:
-        if self.held_out is None:
-            return None
+        return None if self.held_out is None else self.test_on(self.held_out, range(len(self.held_out)), parameters)
+
+    def test_own(self, parameters: Floats) -> Tested:
+        """Tests on at most 1,000 of the training samples."""
+        return self.test_on(self.data, range(0, self.samples, 1 + self.samples // 1000), parameters)
+
+    def test_on(self, data: Dataset[Any], chosen: range, parameters: Floats) -> Tested:
         self.load(parameters)
         self.network.model.eval()
-        count, total = len(self.held_out), 0.0
+        count, total = len(chosen), 0.0
         found = []
         with torch.no_grad():
             for start in range(0, count, 256):
-                samples = range(start, min(start + 256, count))
-                batch = self.batch(samples, self.held_out)
+                samples = chosen[start:start + 256]
+                batch = self.batch(samples, data)
                 if self.step:
                     loss = self.step(self.network.model, batch)
                 else:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from coppice.labels import TestsOwnData, check_labels
 from coppice.model import Snapshot, run_tensors
 from coppice.noise import Budget
 from coppice.partner import Partner
@@ -75,6 +76,9 @@ class LocalWork:
 
     def answer(self, asked: Asked) -> None:
         training, number = self.run.definition["training"], asked.start.round
+        earlier = self.run.definition["model"].get("from")
+        if number == 0 and earlier and isinstance(self.trainer, TestsOwnData):
+            check_labels(self.log, earlier, self.trainer, asked.start.active())
         begin = time.monotonic()
         seed = [self.run.definition["seed"] % 2**63, zlib.crc32(self.partner.agent.encode())]
         trained = self.trainer.train(Work(

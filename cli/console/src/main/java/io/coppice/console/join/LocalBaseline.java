@@ -15,6 +15,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.LabelCheck;
 import io.coppice.run.view.Personalisation;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -128,6 +129,9 @@ final class LocalBaseline {
 
   private void adapt(RunView view, OwnData data) {
     RunDefinition run = view.run();
+    if (run.continuesFrom().isEmpty()) {
+      LabelCheck.doubt(log, view, run, data.newest()).ifPresent(say);
+    }
     TrainedModel common = TrainedModels.of(log, run, TrainedModels.best(log, view));
     float[] initial = Personalisation.initial(log, run);
     Personalisation found =

@@ -18,7 +18,9 @@ import io.coppice.run.log.Log;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.LabelCheck;
 import io.coppice.run.view.Protection;
+import io.coppice.run.view.RunView;
 import io.coppice.service.StopSignal;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.PrintWriter;
@@ -111,6 +113,13 @@ public final class TakingPart implements AutoCloseable {
       throw new CancellationException("The agent is stopping.");
     }
     data.checkReading(run, this::say);
+    run.continuesFrom()
+        .flatMap(from -> log.find(Optional.of(from.getRun())))
+        .flatMap(
+            earlier ->
+                LabelCheck.doubt(
+                    log, RunView.of(log, List.of(earlier)).getFirst(), run, data.newest()))
+        .ifPresent(this::say);
     return run.hasDifferentialPrivacy()
         ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)
         : data.of(run, this::say);

@@ -115,9 +115,15 @@ public record ClassMetrics(
     }
     double kappa = (accuracy() - expected) / (1 - expected);
     double variance = Math.max(0, expected + expected * expected - skew) / all;
-    double pairs = samples.getFirst() * (all - samples.getFirst());
+
     return isSkill(kappa, errors * Math.sqrt(variance) / (1 - expected))
-        || isSkill(2 * auc.orElse(0.5) - 1, errors * Math.sqrt((all + 1) / (3 * pairs)));
+        || isSkill(2 * auc.orElse(0.5) - 1, errors * 2 * aucError());
+  }
+
+  /** The standard error of the AUC of random answers, for two classes. */
+  public double aucError() {
+    double all = sum(samples);
+    return Math.sqrt((all + 1) / (12.0 * samples.getFirst() * (all - samples.getFirst())));
   }
 
   /** Skill is 0 for guesses and at most 1. A high one counts even if the samples are too few. */

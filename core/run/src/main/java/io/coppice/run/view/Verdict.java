@@ -195,6 +195,10 @@ public final class Verdict {
         || (!(fall < 0) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
   }
 
+  Optional<ClassMetrics> classes() {
+    return answers instanceof ClassMetrics found ? Optional.of(found) : Optional.empty();
+  }
+
   /** Whether the loss is far above that of giving all classes the same probability. */
   boolean hasDiverged() {
     return run.isComputable()
