@@ -104,6 +104,7 @@ class Relay:
             self, address: str, partner: str, key: Ed25519PrivateKey, certificate: str | None, proxy: str | None,
     ) -> None:
         self.address = address
+        self.is_away = False  # as far as the owner was told
         self.partner = partner
         self.key = key
         self.token: str | None = None
@@ -182,6 +183,9 @@ class Relay:
                         content = receive(answer, arrived if answer.status == 200 else None)
                 if answer.status == 200:
                     self.was_reached = True
+                    if self.is_away:
+                        self.is_away = False
+                        print(f"The connection to {self.address} is back.", flush=True)
                     return content
                 refusal = self._refusal(answer, content)
                 if answer.status != 429 and answer.status < 500:
@@ -196,6 +200,7 @@ class Relay:
                 raise RelayError(0, self._silence(why))
             if is_first or pause == LONGEST_PAUSE / 2:
                 print(f"{self._silence(why)} Trying again.", flush=True)
+                self.is_away = self.was_reached
             time.sleep(pause)
             pause = min(2 * pause, LONGEST_PAUSE)
 

@@ -239,6 +239,25 @@ class ThinLinkTest {
   }
 
   @Test
+  void ownerHearsOnceThatTheConnectionIsBack() {
+    RelayTransport way = RelayTransport.of(log.cluster());
+    List<String> told = new ArrayList<>();
+    way.onLinkNote(told::add);
+    way.check();
+    relay.close();
+    try {
+      assertThatThrownBy(way::check).hasMessageContaining("does not answer");
+    } finally {
+      startRelay();
+    }
+
+    way.partners();
+    way.partners();
+
+    assertThat(told).containsExactly("The connection to " + coalition.address() + " is back.");
+  }
+
+  @Test
   void uploadOutlastsARestartOfTheRelay() {
     link.cutEvery = 100_000;
     link.beforeCut =

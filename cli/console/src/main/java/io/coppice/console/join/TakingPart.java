@@ -81,7 +81,7 @@ public final class TakingPart implements AutoCloseable {
     this.data = data;
     this.out = out;
     relay = RelayTransport.of(log.cluster());
-    relay.onSlowTransfer(out::println);
+    relay.onLinkNote(out::println);
     Owner owner = new Owner(home.consent(), new PartnerSets(home));
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =

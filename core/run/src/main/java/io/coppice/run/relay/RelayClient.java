@@ -21,6 +21,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
@@ -111,10 +113,20 @@ public final class RelayClient {
   private volatile HttpClient http;
   private volatile long heard = System.nanoTime();
 
+  /** Whether a request has lost its patience since the last answer. */
+  private final AtomicBoolean isAway = new AtomicBoolean();
+
+  private final Consumer<String> say;
+
   /** From the last login; null before the first. */
   private volatile String token;
 
   public RelayClient(Membership membership) {
+    this(membership, _ -> {});
+  }
+
+  RelayClient(Membership membership, Consumer<String> say) {
+    this.say = say;
     this.membership = membership;
     this.proxy = Proxy.of(membership.proxy(), System.getenv(), membership.uri().getHost());
     proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
@@ -251,6 +263,9 @@ public final class RelayClient {
       try {
         Answer answer = exchange(next, authorization, silence, arrived);
         if (answer.status() != 429 && answer.status() < 500) {
+          if (isAway.getAndSet(false)) {
+            say.accept("The connection to " + membership.address() + " is back.");
+          }
           return answer;
         }
         boolean explains = answer.status() == 429;
@@ -264,6 +279,9 @@ public final class RelayClient {
         why = e instanceof ConnectException ? "no connection" : String.valueOf(e.getMessage());
       }
       if (System.nanoTime() + pause.toNanos() > giveUp) {
+        if (!patience.isZero()) {
+          isAway.set(true);
+        }
         throw new RelayException(
             RelayException.NO_ANSWER,
             failure,

@@ -34,7 +34,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   private final RelayClient client;
   private final RecordCache cache;
   private final Downloads downloads = new Downloads(this);
-  private volatile Consumer<String> slowness = LoggerFactory.getLogger(RelayTransport.class)::warn;
+  private volatile Consumer<String> notes = LoggerFactory.getLogger(RelayTransport.class)::warn;
 
   /** Numbers of partitions; empty before the first question. */
   private volatile Map<Topic, Integer> partitions = Map.of();
@@ -48,7 +48,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   private RelayTransport(ClusterConfig cluster) {
     this.cluster = cluster;
     Membership member = Membership.of(cluster);
-    this.client = new RelayClient(member);
+    this.client = new RelayClient(member, line -> notes.accept(line));
     this.cache =
         new RecordCache(
             member.keyFile().resolveSibling(RecordCache.DIRECTORY), RecordCache.MOST_BYTES);
@@ -78,15 +78,15 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return downloads;
   }
 
-  /** Sentences about slow transfers go there from now on, instead of into the program's log. */
-  public void onSlowTransfer(Consumer<String> say) {
-    slowness = say;
+  /** Sentences about the link go there from now on, instead of into the program's log. */
+  public void onLinkNote(Consumer<String> say) {
+    notes = say;
   }
 
   Progress progress(String verb, Stream<Place> places, long bytes) {
     String topics =
         places.map(place -> place.topic().suffix()).distinct().collect(Collectors.joining(", "));
-    return new Progress(verb + " " + topics, bytes, slowness, System::nanoTime);
+    return new Progress(verb + " " + topics, bytes, notes, System::nanoTime);
   }
 
   String text(Request request) {
