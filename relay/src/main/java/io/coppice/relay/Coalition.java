@@ -31,6 +31,7 @@ public record Coalition(Path directory, URI address) {
   public static final int USUAL_PORT = 8443;
 
   private static final String ADDRESS = "address";
+  private static final String MOVED = "moved.txt";
   private static final String TEST_DATA = "test-data";
   private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
@@ -85,14 +86,24 @@ public record Coalition(Path directory, URI address) {
       }
       if (before.isPresent() && !before.get().partners().all().isEmpty()) {
         throw UserError.badInput(
-            "The partners of %s know this machine as %s, not %s: give the same name, or"
-                + " another --dir.",
-            directory, before.get().address(), address);
+            "The partners of %s know this machine as %s, not %s: give the same name. To move,"
+                + " delete %s first; each partner then appends %s to its invitation.",
+            directory,
+            before.get().address(),
+            address,
+            directory.resolve(ADDRESS),
+            directory.resolve(MOVED));
       }
       Files.createDirectories(directory);
       Files.deleteIfExists(directory.resolve(KEY)); // its certificate has the former name
+      Coalition named = new Coalition(directory, address);
+      if (!named.partners().all().isEmpty()) {
+        String lines =
+            "\naddress=%s\ncertificate=%s\n".formatted(address, named.key().certificate());
+        WholeFile.write(directory.resolve(MOVED), file -> Files.writeString(file, lines));
+      }
       WholeFile.write(directory.resolve(ADDRESS), file -> Files.writeString(file, address + "\n"));
-      return new Coalition(directory, address).admitEvaluator();
+      return named.admitEvaluator();
     } catch (IOException e) {
       throw UserError.failed(e, directory + " cannot be written: " + e.getMessage() + ".");
     }
