@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,6 +27,9 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   /** Of an answer with values while memory is short. The client asks for the rest. */
   private static final int CROWDED_BYTES = 32 << 10;
 
+  /** The same for an index, whose entries have about 1 kB at most. */
+  private static final int CROWDED_ENTRIES = 50;
+
   /** Of the log, for one answer with values. */
   private static final int MOST_READS = 8;
 
@@ -33,6 +37,10 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   byte[] records() throws IOException, InterruptedException {
     Fetched fetched = reads.fetch(partner, from(), patience());
     int bytes = (int) bytes(fetched);
+    if (bytes > CROWDED_BYTES && request.connection().isCrowded()) {
+      request.connection().scanned(bytes);
+      throw Refusal.of(429, "The relay is short of memory for whole records.");
+    }
     request.expect(bytes);
     ByteArrayOutputStream out = new ByteArrayOutputStream(bytes + bytes / 8);
     Wire.write(fetched, false, out);
@@ -52,9 +60,17 @@ record Deliveries(Reads reads, Partner partner, Request request) {
       waits = fetched.entries().isEmpty() && !fetched.next().equals(from) && !isEarly;
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    Wire.write(fetched, true, out);
+    Wire.write(request.connection().isCrowded() ? shortened(fetched) : fetched, true, out);
     request.expect(out.size());
     return out.toByteArray();
+  }
+
+  private static Fetched shortened(Fetched all) {
+    int count = Math.min(all.entries().size(), CROWDED_ENTRIES);
+    List<Entry> rest = all.entries().subList(count, all.entries().size());
+    Map<Place, Long> next = new HashMap<>(all.next());
+    rest.forEach(entry -> next.merge(Place.of(entry), entry.offset(), Math::min));
+    return new Fetched(all.entries().subList(0, count), next, all.lag() + rest.size());
   }
 
   /** Some values in a row. It may end anywhere, and is empty if the log lacks the first one. */
@@ -116,7 +132,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
     return Duration.ofSeconds(Request.number(request.value("wait"), Wire.LONGEST_WAIT_SECONDS));
   }
 
-  private static long bytes(Fetched fetched) {
+  static long bytes(Fetched fetched) {
     return fetched.entries().stream().mapToLong(Entry::bytes).sum();
   }
 }

@@ -405,6 +405,11 @@ final class Gate implements NettyServerCustomizer {
       pay(more * SCAN);
     }
 
+    /** Charges for an upload as if it had been sent again. */
+    void reread(long more) {
+      pay(more * (BYTE + UPLOAD));
+    }
+
     /** Whether all clients together hold much memory, as when a thousand slow ones read at once. */
     boolean isCrowded() {
       synchronized (Gate.this) {

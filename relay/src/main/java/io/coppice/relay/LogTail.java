@@ -32,6 +32,8 @@ final class LogTail {
   /** Holds the updates and aggregates of several rounds of a usual run. */
   private static final long MEMORY_BYTES = 64 << 20;
 
+  private static final long ENTRY_BYTES = 256;
+
   private static final Duration POLL = Duration.ofMillis(500);
 
   /** What an answer holds, unless a single record is larger. */
@@ -78,7 +80,7 @@ final class LogTail {
     for (Entry entry : fetched.entries()) {
       parts.get(Place.of(entry)).entries.put(entry.offset(), entry);
       order.add(entry);
-      bytes += entry.bytes();
+      bytes += memory(entry);
     }
     Set<Place> changed = new HashSet<>();
     fetched
@@ -96,7 +98,7 @@ final class LogTail {
       Part part = parts.get(Place.of(oldest));
       part.entries.remove(oldest.offset());
       part.from = oldest.offset() + 1;
-      bytes -= oldest.bytes();
+      bytes -= memory(oldest);
     }
     waiting.forEach(
         (news, places) -> {
@@ -104,6 +106,11 @@ final class LogTail {
             news.countDown();
           }
         });
+  }
+
+  /** The objects around a tiny record take many times its bytes. */
+  private static long memory(Entry entry) {
+    return entry.bytes() + ENTRY_BYTES;
   }
 
   /** Whether all records from an offset on are in memory. */

@@ -289,10 +289,7 @@ public final class RelayServer implements Service {
       case "POST writes" -> {
         checkOpen(partner, request);
         int parts = (int) Request.number(request.value("parts"), Wire.MOST_PARTS);
-        yield bytes(
-            String.valueOf(
-                writes.commit(
-                    partner, request.word(0), parts, request.upload(), request.isRepeated())));
+        yield bytes(String.valueOf(writes.commit(partner, request.word(0), parts, request)));
       }
       default -> throw Refusal.of(404, "A relay has no '%s'.", request.route());
     };

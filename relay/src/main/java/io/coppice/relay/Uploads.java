@@ -38,6 +38,15 @@ final class Uploads implements AutoCloseable {
   static final class Whole {
     private final List<Part> parts = new ArrayList<>();
 
+    private boolean isRetried;
+
+    /**
+     * Whether a commit of these parts has failed before. A tiny request has them all read again.
+     */
+    boolean isRetried() {
+      return isRetried;
+    }
+
     long bytes() {
       return parts.stream().mapToLong(Part::length).sum();
     }
@@ -53,6 +62,7 @@ final class Uploads implements AutoCloseable {
     private final Map<Integer, Part> parts = new ConcurrentHashMap<>();
     private long touched;
     private boolean isLarge;
+    private boolean wasTried;
 
     /** Even an empty part counts: its entry takes memory. */
     private long counted;
@@ -148,6 +158,10 @@ final class Uploads implements AutoCloseable {
       whole.parts.add(parts.get(number));
     }
     whole.parts.add(new Part(last, 0, last.size()));
+    if (count > 1) {
+      whole.isRetried = uploads.get(id).wasTried;
+      uploads.get(id).wasTried = true;
+    }
     return whole;
   }
 

@@ -25,6 +25,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -91,6 +92,7 @@ final class Writes implements AutoCloseable {
   private final Reads reads;
   private final Uploads uploads;
   private final Semaphore budget = new Semaphore(BUDGET_KB, true);
+  private final Map<String, Semaphore> turns = new ConcurrentHashMap<>();
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
   private final Supervised<Writer> writer;
 
@@ -145,12 +147,12 @@ final class Writes implements AutoCloseable {
    * Writes a transaction, or repeats the answer if it was written before.
    *
    * @param count of all parts
-   * @param last the last part
-   * @param isRepeated whether the client has asked before
+   * @param request has the last part
    * @return the timestamp of the last record
    */
-  long commit(Partner partner, String id, int count, Spool last, boolean isRepeated)
+  long commit(Partner partner, String id, int count, Request request)
       throws IOException, InterruptedException {
+    Spool last = request.upload();
     Id commit = new Id(partner.name(), id);
     CompletableFuture<Long> own = new CompletableFuture<>();
     CompletableFuture<Long> first;
@@ -160,7 +162,7 @@ final class Writes implements AutoCloseable {
     }
     try {
       if (first == own) {
-        own.complete(write(partner, uploads.whole(commit, count, last), isRepeated));
+        own.complete(write(partner, uploads.whole(commit, count, last), request));
       }
       long timestamp = first.get();
       uploads.forget(commit);
@@ -177,9 +179,12 @@ final class Writes implements AutoCloseable {
     }
   }
 
-  private long write(Partner partner, Whole whole, boolean isRepeated)
+  private long write(Partner partner, Whole whole, Request request)
       throws IOException, InterruptedException, ExecutionException {
-    if (isRepeated) {
+    if (whole.isRetried()) {
+      request.connection().reread(whole.bytes());
+    }
+    if (request.isRepeated()) {
       // The search waits for the partner's other requests, so it must hold none of the budget.
       Mark mark =
           inMemory(
@@ -189,7 +194,7 @@ final class Writes implements AutoCloseable {
                 allowances.giveBack(bytes);
                 return CompletableFuture.completedFuture(Mark.of(records));
               });
-      Optional<Entry> found = find(partner, mark);
+      Optional<Entry> found = find(partner, mark, request.connection());
       if (found.isPresent()) {
         return found.get().timestamp();
       }
@@ -221,11 +226,20 @@ final class Writes implements AutoCloseable {
           Figures.bytes(HEAP));
     }
     int share = Math.clamp(COPIES * whole.bytes() / 1024, 1, BUDGET_KB);
-    budget.acquire(share);
+    // Unchecked records may take more than their share. And a partner must not fill the queue.
+    Semaphore turn = turns.computeIfAbsent(partner.name(), _ -> new Semaphore(1, true));
+    turn.acquire();
+    budget.acquireUninterruptibly(share);
     try {
-      List<Written> records = whole.read();
-      Map<Allowances.Writer, Long> bytes = checks.check(partner, records);
-      allowances.take(bytes);
+      List<Written> records;
+      Map<Allowances.Writer, Long> bytes;
+      try {
+        records = whole.read();
+        bytes = checks.check(partner, records);
+        allowances.take(bytes);
+      } finally {
+        turn.release();
+      }
       return task.apply(records, bytes).get();
     } finally {
       budget.release(share);
@@ -276,7 +290,7 @@ final class Writes implements AutoCloseable {
   }
 
   /** Finds a transaction that was written before the relay or its writer started over. */
-  private Optional<Entry> find(Partner partner, Mark record)
+  private Optional<Entry> find(Partner partner, Mark record, Gate.Connection payer)
       throws ExecutionException, InterruptedException {
     Commit nothing = new Commit(List.of(), new CompletableFuture<>());
     waiting.add(nothing);
@@ -287,6 +301,7 @@ final class Writes implements AutoCloseable {
     Map<Place, Long> end = reads.offsets(partner, place, RecordSource.END);
     while (next.get(record.place()) < end.get(record.place())) {
       RecordSource.Fetched fetched = reads.fetch(partner, next, POLL);
+      payer.scanned(Deliveries.bytes(fetched));
       for (Entry entry : fetched.entries()) {
         if (record.matches(entry)) {
           return Optional.of(entry);

@@ -67,11 +67,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
 import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -725,6 +727,88 @@ class RelayServerTest {
     assertThat(usedHeap() - before).as("for uploads of 64 MB").isLessThan(20_000_000);
     for (Line line : lines) {
       line.close();
+    }
+  }
+
+  @Test
+  void tinyRecordsCannotFillTheMemory() {
+    Place place = new Place(Topic.METRICS, 0);
+    LogTail tail = new LogTail(Map.of(place, 0L));
+    long before = usedHeap();
+
+    for (long offset = 0; offset < 1_000_000; offset++) {
+      var entry = new LogReader.Entry(Topic.METRICS, 0, offset, 0, "run-" + offset, new byte[30]);
+      tail.add(new RecordSource.Fetched(List.of(entry), Map.of(place, offset + 1), 0));
+    }
+
+    assertThat(usedHeap() - before).isLessThan(100_000_000);
+    assertThat(tail.holds(place, 900_000)).isTrue();
+  }
+
+  @Test
+  void hugeKeyIsNotRead() throws Exception {
+    Written record = new Written(new Place(Topic.METRICS, 0), "k".repeat(500_000), new byte[1]);
+
+    assertThat(commit(login(join("locksmith")), record))
+        .startsWith("422 A key or value has 500000 bytes");
+  }
+
+  @Test
+  void refusedUploadIsNotReadAgainForFree() throws Exception {
+    String login = login(join("replayer"));
+    try (Line line = new Line(coalition, Line.newAddress())) {
+      for (int part = 0; part < 5; part++) {
+        line.send(request("PUT /v1/writes/a/" + part, "x".repeat(800_000), login)).answer();
+      }
+      long start = System.nanoTime();
+
+      // Sending 40 MB takes 8 s of a core's share, and a burst covers 3 s.
+      for (int time = 0; time < 2 + 10 * Runtime.getRuntime().availableProcessors(); time++) {
+        assertThat(line.send(request("POST /v1/writes/a?parts=6", "", login)).answer())
+            .startsWith("422");
+      }
+
+      assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofSeconds(4));
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void manyPartnersTogetherCannotFillTheMemoryWithAnswers() throws Exception {
+    append(new Place(Topic.REJECTS, 1), "large", new byte[15 << 20]);
+    Membership member = join("crowded");
+    String login = login(member);
+    Written[] small =
+        IntStream.range(0, 300)
+            .mapToObj(
+                round ->
+                    kafka
+                        .serdes()
+                        .metrics
+                        .serialize(kafka.cluster().name(Topic.METRICS), metric("crowded", round)))
+            .map(value -> new Written(new Place(Topic.METRICS, 0), run.id(), value))
+            .toArray(Written[]::new);
+    assertThat(commit(login, small)).startsWith("200");
+    List<Line> lines = new ArrayList<>();
+    try {
+      for (String status = ""; !status.equals("429"); ) {
+        assertThat(lines.size() * (15L << 20)).isLessThan(Runtime.getRuntime().maxMemory() / 6);
+        String hoarder = login(join("crowd-" + lines.size()));
+        lines.add(new Line(coalition, Line.newAddress()));
+        status =
+            lines
+                .getLast()
+                .send(request("GET /v1/records?from=rejects-1@0&wait=20", "", hoarder))
+                .status();
+      }
+
+      assertThat(ask(request("GET /v1/index?from=metrics-0@0&wait=0", "", login)).length())
+          .isBetween(1000, 10_000);
+      assertThat(roundsOf(Log.of(member.cluster()), "crowded")).hasSize(300).isSorted();
+    } finally {
+      for (Line line : lines) {
+        line.close();
+      }
     }
   }
 

@@ -44,6 +44,8 @@ public final class Wire {
   /** Of a transaction. Tiny records take many times their bytes in memory. */
   private static final int MOST_RECORDS = 200_000;
 
+  private static final int LONGEST_KEY = 1 << 10;
+
   private static final int NULL = -1;
 
   /** In place of a length: the length and the SHA-256 of the value follow. */
@@ -203,8 +205,8 @@ public final class Wire {
       for (in.mark(1); in.read() >= 0; in.mark(1)) {
         in.reset();
         Place place = place(in.readUTF());
-        byte[] key = readBytes(in);
-        byte[] value = readBytes(in);
+        byte[] key = readAtMost(in, LONGEST_KEY);
+        byte[] value = readAtMost(in, Topic.MAX_RECORD_BYTES);
         if (key == null || value == null) {
           throw new FormatException("A record needs a key and a value.", null);
         }
@@ -218,6 +220,16 @@ public final class Wire {
     } catch (EOFException | UTFDataFormatException e) {
       throw new FormatException("The parts are not a list of records.", e);
     }
+  }
+
+  /** Reading and decoding take several times the length in memory. */
+  private static byte[] readAtMost(DataInputStream in, int most) throws IOException {
+    int length = in.readInt();
+    if (length > most) {
+      throw new FormatException(
+          "A key or value has %d bytes; it must have at most %d.".formatted(length, most), null);
+    }
+    return readBytes(in, length);
   }
 
   private static void writeBytes(DataOutputStream out, byte[] bytes) throws IOException {
