@@ -121,10 +121,9 @@ public final class Coppice implements Callable<Integer> {
     if (helped != null) {
       return helped;
     }
-    for (CommandLine command : parsed.asCommandLineList()) {
-      command.setOut(new PlainWriter(command.getOut()));
-      command.setErr(new PlainWriter(command.getErr()));
-    }
+    CommandLine top = parsed.commandSpec().commandLine(); // passes its writers to all subcommands
+    top.setOut(new PlainWriter(top.getOut()));
+    top.setErr(new PlainWriter(top.getErr()));
     try {
       return new CommandLine.RunLast().execute(parsed);
     } catch (OutOfMemoryError | StackOverflowError e) { // the handler gets exceptions only
