@@ -2,6 +2,7 @@ package io.coppice.console.run;
 
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.user.Figures;
+import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAction;
@@ -81,7 +82,9 @@ public final class RunCommand {
         (view, out) -> {
           int expected = view.run().definition().getParticipation().getExpectedAgents();
           int there = view.agents().size();
-          if (view.standing() == RunView.Standing.WAITING && there < expected) {
+          if (view.refusal(RunAction.RESUME, "").isEmpty()) {
+            out.printf("Run %s is resumed. %s.%n", view.run().id(), RunStatus.of(view));
+          } else if (view.standing() == RunView.Standing.WAITING && there < expected) {
             out.printf("Run %s starts with %d of %d agents.%n", view.run().id(), there, expected);
           } else {
             out.printf("Run %s is resumed.%n", view.run().id());

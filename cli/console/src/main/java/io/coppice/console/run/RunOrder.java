@@ -75,7 +75,9 @@ final class RunOrder {
       throw UserError.badInput(e, "--reason: " + e.getMessage());
     }
     long end = System.nanoTime() + Duration.ofSeconds(timeoutSeconds).toNanos();
-    while (view.refusal(action, agent).isEmpty()) {
+    // Before its first round, a resumed run would take this command again: to start without others.
+    boolean endsStop = action == RunAction.RESUME && view.stopped().isPresent();
+    while (view.refusal(action, agent).isEmpty() && !(endsStop && view.stopped().isEmpty())) {
       if (System.nanoTime() > end) {
         throw UserError.failed(
             "No answer within %d s; start an aggregator, which will carry out the command.",
