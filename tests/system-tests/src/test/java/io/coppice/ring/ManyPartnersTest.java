@@ -9,6 +9,9 @@ import io.coppice.console.join.OwnData;
 import io.coppice.console.join.PartnerHome;
 import io.coppice.console.join.Questions;
 import io.coppice.console.join.TakingPart;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
@@ -41,12 +44,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** More partners than a run has keepers. Each is what {@code coppice join} runs, in a thread. */
 @Tag("slow")
-@ExtendWith(SharedRing.class)
 class ManyPartnersTest {
   private static final String QUESTION = "Do you rely on these keepers?";
 
@@ -61,8 +62,9 @@ class ManyPartnersTest {
   private RelayServer relay;
 
   @BeforeEach
-  void open(LocalRing shared) throws IOException {
-    ring = shared;
+  void open() throws Exception {
+    Dataset test = Datasets.open(table("operator"), Split.TEST);
+    ring = new LocalRing(test, test, directory.resolve("streams"));
     try (ServerSocket socket = new ServerSocket(0)) {
       coalition =
           Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
@@ -75,8 +77,8 @@ class ManyPartnersTest {
   void close() throws InterruptedException {
     System.setIn(terminal);
     stop(running);
-    ring.tidyUp();
     relay.close();
+    ring.close();
   }
 
   private static void stop(List<Thread> threads) throws InterruptedException {
