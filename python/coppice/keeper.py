@@ -108,8 +108,8 @@ class Keeper:
     def check_published(self, keys: Record) -> None:
         if keys["x25519"] != self.memory.published()["x25519"]:
             raise Refused(
-                f"Keeper {self.partner.name} has lost its keys for run {self.run.id}, so the run cannot continue."
-                " Start a new run.", "KEYS")
+                f"Keeper {self.partner.name} lacks its keys for run {self.run.id}. If it runs twice, stop this copy."
+                " Otherwise they are lost: start a new run.", "KEYS")
 
     def check_closed(self, number: int) -> None:
         if number > self.memory.round:

@@ -185,7 +185,8 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
       refusal =
           new Objection(
               AbsenceReason.KEYS,
-              "Keeper %s has lost its keys for run %s, so the run cannot continue; start a new run."
+              ("Keeper %s lacks its keys for run %s. If it runs twice, stop this copy."
+                      + " Otherwise they are lost: start a new run.")
                   .formatted(identity.name(), run.id()));
     }
     if (published == null && !joining && refusal == null) {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** An operator and hospitals who type the real commands, each in a directory of its own. */
 abstract class CoalitionStory {
 
-  private static final Path COPPICE = Repository.file("coppice");
+  static final Path COPPICE = Repository.file("coppice");
 
   /** The hospitals can use the archive for partners instead. */
   private static final Path OF_PARTNERS =

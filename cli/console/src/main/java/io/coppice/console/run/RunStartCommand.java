@@ -98,12 +98,14 @@ final class RunStartCommand extends Subcommand {
       CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
     }
     NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
-    if (next != null && data == null) { // a cron job names no file
-      data =
-          coalition
-              .flatMap(own -> own.testData(next.previous().id()))
-              .filter(Files::exists)
-              .orElse(null);
+    if (next != null && data == null && coalition.isPresent()) { // a cron job names no file
+      Optional<Path> known = coalition.get().testData(next.previous().id());
+      data = known.filter(Files::exists).orElse(null);
+      if (data == null && next.previous().isComputable()) {
+        notes.add(
+            known.map(path -> "The test data " + path + " are gone. ").orElse("")
+                + "Without --data, this run has no accuracy, unless 'coppice host' has --test-data.");
+      }
     }
     if (next != null) {
       draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);

@@ -78,7 +78,9 @@ public final class Absence {
               "its owner has not agreed to these partners or keepers; 'coppice run finish' ends the run";
           case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
           case BUDGET -> "its owner's limit for privacy.epsilon does not allow this run";
-          case KEYS -> "its keeper has lost its keys for this run; start a new run";
+          case KEYS ->
+              "it runs twice, or its keeper has lost its keys. If the run continues, its owner should"
+                  + " stop the copy that complains; if not, start a new run";
           case RESTORED ->
               "the log went back, and it knows another seal for this name; 'coppice run finish'"
                   + " ends the run, then start one with a new name";
