@@ -62,7 +62,8 @@ public final class DataCommand {
     }
 
     private RunDefinition run() {
-      TrainingRun run = new RunDraft().file(file).complete().setCreatedAt(Instant.EPOCH).build();
+      TrainingRun run =
+          new RunDraft().file(file).onlyChecked().complete().setCreatedAt(Instant.EPOCH).build();
       return RunDefinition.of(run, 0);
     }
   }

@@ -43,10 +43,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
     DataSpec spec = data.spec();
-    RunDraft draft = new RunDraft();
+    RunDraft draft = new RunDraft().onlyChecked();
     boolean arePhotos = DataDefaults.takesMobileNet(data, draft);
     boolean needsMlp = !arePhotos && data.height() > 1 && !DataDefaults.fitsLenet(data);
-    if (needsMlp || arePhotos) { // a check downloads nothing
+    if (needsMlp) {
       draft.set("model.network=mlp");
     }
     label.ifPresent(column -> draft.option("--label", "data.label", column));
@@ -58,11 +58,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
         count(parts.test().size()),
         spec.target().isPresent() ? "" : ", in " + spec.classes().size() + " classes");
     notes.forEach(out::println);
-    if (arePhotos) {
-      out.printf(
-          "These are photos: a run gives them to the pretrained %s, as %s values.%n",
-          MobileNet.NAME, MobileNet.USUAL_INPUT);
-    }
+
     Stream<Dataset> own = parts.isHeldOut() ? Stream.of(data, parts.test()) : Stream.of(data);
     printIfFew(
         own.flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::person))

@@ -83,6 +83,10 @@ final class Pretrained {
   }
 
   private static Backbone mobileNet(RunDraft draft) {
+    Shape input = DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT);
+    if (draft.isOnlyChecked()) {
+      return MobileNet.withoutWeights(input);
+    }
     CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
     Optional<Path> copy = draft.text(FILE).map(Path::of);
     byte[] bytes =
@@ -95,7 +99,7 @@ final class Pretrained {
                         UserError.badInput(
                             "%s is missing, or not a copy of %s; other networks must be ONNX files.",
                             copy.get(), MobileNet.ADDRESS));
-    return MobileNet.of(bytes, DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT));
+    return MobileNet.of(bytes, input);
   }
 
   /** See {@link RunDraft#aboutNetwork}. */

@@ -95,6 +95,8 @@ public final class RunDraft {
   /** Files that were read. Copies share them, because large networks take time. */
   private Map<Path, Backbone> backbones = new HashMap<>();
 
+  private boolean isOnlyChecked;
+
   public RunDraft() {}
 
   private RunDraft(RunDraft other) {
@@ -105,6 +107,7 @@ public final class RunDraft {
     proposed = other.proposed;
     keepsTask = other.keepsTask;
     backbones = other.backbones;
+    isOnlyChecked = other.isOnlyChecked;
   }
 
   /**
@@ -192,6 +195,17 @@ public final class RunDraft {
     RunDraft draft = new RunDraft(this);
     draft.keepsTask = true;
     return draft;
+  }
+
+  /** A copy to check data with, never to run. Weights that would be downloaded are zeros. */
+  public RunDraft onlyChecked() {
+    RunDraft draft = new RunDraft(this);
+    draft.isOnlyChecked = true;
+    return draft;
+  }
+
+  boolean isOnlyChecked() {
+    return isOnlyChecked;
   }
 
   /** A copy that prepares data like this, but for what the user gives. */

@@ -129,6 +129,13 @@ class PretrainedTest {
   }
 
   @Test
+  void aCheckNeedsNoWeights() throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.file=missing.tflite").onlyChecked(), 64, 2);
+
+    assertThat(draft.complete().getArchitecture().getInputShape()).containsExactly(3, 96, 96);
+  }
+
+  @Test
   void otherTensorFlowFilesAreRefused() throws IOException {
     Path other = Files.writeString(directory.resolve("other.tflite"), "TFL3");
     RunDraft draft = new RunDraft().set("model.file=" + other).set("model.classes=2");
