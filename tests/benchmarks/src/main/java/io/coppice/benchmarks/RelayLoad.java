@@ -149,6 +149,7 @@ public final class RelayLoad {
             "model.network=logistic",
             "model.input=[250, " + size.kilobytes() + ", 1]",
             "model.classes=2",
+            "encoding.delta=bfloat16",
             "rounds=" + (2 * rounds + 1));
     try (AggregatorService _ = AggregationBenchmark.startAggregator(log, SIZING, directory, 1);
         LogReader reader = new LogReader(log.cluster())) {
