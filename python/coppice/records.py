@@ -24,7 +24,7 @@ ORDER = {
     "RoundClosed": [
         "round", "maskVersion", "importance", "reason", "deltaShards", "importanceShards", "encoding", "closedAt",
         "previousDigest", "contributors", "eventsDigest", "maskDigest", "aggregatesDigest", "unblindings", "unit",
-        "voided", "deltasDigest"],
+        "voided", "deltasDigest", "factors"],
     "MaskPublished": [
         "runId", "version", "effectiveRound", "origin", "layers", "activeParameters", "density", "decision", "cost",
         "figures", "probeDensity"],
@@ -145,7 +145,8 @@ class Schema:
 
     def _content(self, name: str, record: Record) -> bytes:
         fields = self._fields[name]
-        return b"".join(self._field(name, fields[field], record) for field in ORDER.get(name, fields))
+        written = (field for field in ORDER.get(name, fields) if field in fields)  # older schemas have fewer
+        return b"".join(self._field(name, fields[field], record) for field in written)
 
     def _field(self, record_name: str, field: Record, record: Record) -> bytes:
         name = f"{record_name}.{field['name']}"

@@ -16,7 +16,7 @@ KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
     "TrainingRun": "initialPruning shardValues checkpointEvery initialSeed start signatures trustedKeys privacy model"
                    " data algorithm",
     "LocalTraining": "learningRateDecay serverLearningRate classWeights serverOptimiser weights weightDecay"
-                     " longSums",
+                     " longSums clip",
     "Participation": "participants",
     "PruningPolicy": "maxDensity importance targetDensity decisions importanceShare targetCost",
     "Evaluation": "patience",

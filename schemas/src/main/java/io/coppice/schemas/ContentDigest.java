@@ -60,7 +60,8 @@ public final class ContentDigest {
               "unblindings",
               "unit",
               "voided",
-              "deltasDigest"),
+              "deltasDigest",
+              "factors"),
           "MaskPublished",
           List.of(
               "runId",

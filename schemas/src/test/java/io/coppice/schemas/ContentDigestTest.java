@@ -134,7 +134,8 @@ class ContentDigestTest {
             List.of(),
             0.0,
             0,
-            ByteBuffer.allocate(0));
+            ByteBuffer.allocate(0),
+            List.of());
     assertThat(HexFormat.of().formatHex(ContentDigest.of("demo", closed).array()))
         .isEqualTo("8bca60147ce06aabf373ffcbfef9a18268708e6e4026f19cf86ec13fddad3590");
   }

@@ -61,7 +61,7 @@ final class OpenRound {
       values += count;
     }
     if (accumulator.takes(summand)) {
-      accumulator.add(summand, data);
+      accumulator.add(summand, data, 1);
     }
   }
 }

@@ -12,6 +12,7 @@ import io.coppice.aggregator.state.Reference;
 import io.coppice.run.Fault;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
+import io.coppice.run.ledger.Outliers;
 import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.AggregateDigest;
@@ -308,7 +309,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       throw unusable(RejectReason.DUPLICATE, "Round %d is already closed.", closed.getRound());
     }
     NavigableMap<ShardId, List<Summand>> summands = summands(id, closed);
-    Map<ShardId, Accumulator> sums = sums(id, summands);
+    Map<ShardId, Accumulator> sums = sums(id, closed, summands);
     long totalWeight = closed.getContributors().stream().mapToLong(Contributor::getWeight).sum();
     List<AggregateDigest> digests = new ArrayList<>();
     summands.forEach(
@@ -398,25 +399,33 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
    * in one pass over the log.
    */
   private Map<ShardId, Accumulator> sums(
-      RoundId id, NavigableMap<ShardId, List<Summand>> summands) {
+      RoundId id, RoundClosed closed, NavigableMap<ShardId, List<Summand>> summands) {
     OpenRound round = openRounds.getOrDefault(id, new OpenRound());
     Map<ShardId, Accumulator> sums = new HashMap<>();
     NavigableMap<Long, Summand> again = new TreeMap<>();
     summands.forEach(
         (shard, parts) -> {
-          Optional<Accumulator> ready = round.accumulator(shard).filter(a -> a.holdsExactly(parts));
+          Optional<Accumulator> ready =
+              round
+                  .accumulator(shard)
+                  .filter(a -> closed.getFactors().isEmpty() && a.holdsExactly(parts));
           ready.ifPresentOrElse(
               a -> sums.put(shard, a), () -> parts.forEach(s -> again.put(s.offset(), s)));
         });
     if (!again.isEmpty()) {
       log.info(
-          "{}: reading {} records again, because the contributors differ from the sum",
+          "{}: reading {} records again, because contributors or factors differ from the sum",
           id,
           again.size());
       reread(
           Cause.CLOSE,
           again,
-          s -> sums.computeIfAbsent(s.shard(), shard -> new Accumulator(s)).add(s, values));
+          s ->
+              sums.computeIfAbsent(s.shard(), shard -> new Accumulator(s))
+                  .add(
+                      s,
+                      values,
+                      Outliers.factor(closed, s.shard().kind(), s.reference().getAgentId())));
     }
     return sums;
   }

@@ -188,6 +188,9 @@ public final class ShardChecks {
           closed.getDeltaShards(),
           closed.getImportanceShards());
     }
+    if (closed.getFactors().size() > closed.getContributors().size()) {
+      return fault(RejectReason.MALFORMED, "A closed round has more factors than contributors.");
+    }
     if (closed.getContributors().isEmpty()
         || closed.getContributors().stream()
             .mapToLong(Contributor::getWeight)

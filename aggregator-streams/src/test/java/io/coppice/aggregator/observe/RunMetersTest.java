@@ -69,7 +69,8 @@ class RunMetersTest {
             List.of(),
             0.0,
             0,
-            ByteBuffer.allocate(0)));
+            ByteBuffer.allocate(0),
+            List.of()));
   }
 
   private double gauge(String name) {

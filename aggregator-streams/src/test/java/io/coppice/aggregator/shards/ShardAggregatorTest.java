@@ -466,7 +466,8 @@ class ShardAggregatorTest {
             List.of(),
             0.0,
             0,
-            ByteBuffer.allocate(0));
+            ByteBuffer.allocate(0),
+            List.of());
     closed.setDigest(ContentDigest.of(RUN, closed));
     task.context.setRecordMetadata("closes", PARTITION, round);
     aggregator.process(

@@ -1,10 +1,12 @@
 package io.coppice.audit;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.Outliers;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -98,6 +100,33 @@ final class AggregateVerifier implements AutoCloseable {
     shards.sort(
         Comparator.comparing(AggregateShard::getKind).thenComparing(AggregateShard::getShard));
     return new Aggregates(shards, bytes, firstOffsets, voided);
+  }
+
+  /**
+   * Checks how the round that was verified last has clipped its updates.
+   *
+   * @throws Violation if a factor does not follow from their lengths
+   */
+  void checkFactors(ClosedRound round) {
+    List<Double> claimed = round.closed().getFactors();
+    List<Double> due =
+        Outliers.factors(
+            round.closed().getContributors().stream()
+                .map(Contributor::getAgentId)
+                .map(id -> Math.sqrt(partitions.stream().mapToDouble(p -> p.squares(id)).sum()))
+                .toList());
+    for (int i = 0; i < claimed.size(); i++) {
+      // The coordinator adds the squares in the order in which partitions report.
+      if (!(Math.abs(claimed.get(i) - due.get(i)) <= 1e-9 * due.get(i))) {
+        throw Violation.at(
+            round.record(),
+            "factors",
+            "Factor %d is %s, but must be %s.",
+            i,
+            claimed.get(i),
+            due.get(i));
+      }
+    }
   }
 
   /** A wrong record matters more than a missing one. Otherwise the first failure counts. */

@@ -4,6 +4,7 @@ import io.coppice.learning.encoding.Encoding;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ModelRules;
+import io.coppice.run.ledger.Outliers;
 import io.coppice.run.ledger.ShardSum;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.run.log.EvidenceSource;
@@ -17,7 +18,9 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -55,6 +58,8 @@ final class PartitionVerifier implements AutoCloseable {
   private PeekingCursor importance;
   private PeekingCursor updates;
   private final ShardValues values = new ShardValues();
+
+  private final Map<String, Double> squares = new HashMap<>();
 
   /** An aggregate that is being recomputed. */
   private static final class Recomputed {
@@ -95,6 +100,7 @@ final class PartitionVerifier implements AutoCloseable {
    * @throws Violation at the first wrong record
    */
   Part verify(RoundEvidence round) {
+    squares.clear();
     List<Recomputed> found = new ArrayList<>();
     OptionalLong firstOffset = OptionalLong.empty();
     int deltas = count(round, ShardKind.DELTA);
@@ -114,6 +120,11 @@ final class PartitionVerifier implements AutoCloseable {
     }
     int voided = (int) found.stream().filter(f -> f.sum.isVoid(round.closed())).count();
     return new Part(found.stream().map(f -> f.aggregate).toList(), bytes, firstOffset, voided);
+  }
+
+  /** The sum of the squares of an agent's delta here, in the round that was verified last. */
+  double squares(String agentId) {
+    return squares.getOrDefault(agentId, 0.0);
   }
 
   /** The next unverified aggregate; empty if there is none. */
@@ -309,7 +320,11 @@ final class PartitionVerifier implements AutoCloseable {
           "values",
           "Value " + i + " is " + values.value(i) + "; such an update must not be counted.");
     }
-    summand.into().sum.add(values, submission.getWeight());
+    double factor = Outliers.factor(round.closed(), aggregate.getKind(), agentId);
+    summand.into().sum.add(values, factor * submission.getWeight());
+    if (aggregate.getKind() == ShardKind.DELTA) {
+      squares.merge(agentId, values.squares(), Double::sum);
+    }
     return update.getValues().remaining();
   }
 

@@ -278,6 +278,7 @@ public final class RunVerifier {
       if (round.round() >= recomputedFrom) {
         checkStarts(round, contributed);
         summed = sums.verify(RoundEvidence.of(round, shape, contributed));
+        sums.checkFactors(round);
         aggregatesDigest = summed.digest();
         voided = summed.voided();
         if (run.hasDifferentialPrivacy() && voided == 0) {

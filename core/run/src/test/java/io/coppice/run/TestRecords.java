@@ -100,7 +100,8 @@ public final class TestRecords {
         List.of(),
         0.0,
         0,
-        ByteBuffer.allocate(0));
+        ByteBuffer.allocate(0),
+        List.of());
   }
 
   /** The blocks of an aggregate whose values are all the same. */

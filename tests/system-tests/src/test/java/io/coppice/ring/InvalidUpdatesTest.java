@@ -2,19 +2,26 @@ package io.coppice.ring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.page.live.LiveLog;
 import io.coppice.ring.RunLog.At;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogPosition;
+import io.coppice.run.log.LogRecord;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -83,6 +90,35 @@ class InvalidUpdatesTest {
         .map(found -> found.path("missing").path(agent).asText())
         .findFirst()
         .orElse("");
+  }
+
+  @Test
+  void longUpdatesAreClippedAndTheAuditRepeatsThat() throws Exception {
+    TrainingRun.Builder draft =
+        TestRuns.tiny("clipped", 3, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+            .setShardValues(600);
+    draft.getTraining().setClip(true);
+    RunDefinition run = start(draft);
+    ring.startAgent(run, "agent-2");
+    RoundClosed last = ring.finish(run).closed().getLast();
+
+    assertThat(last.getFactors()).hasSize(3).filteredOn(factor -> factor < 1).hasSize(1);
+    MemoryEvidence evidence = ring.evidence(run);
+    assertThat(evidence.verify().holds()).isTrue();
+
+    // The operator mutes everybody in the last round, and makes the aggregates fit.
+    LogRecord entry =
+        evidence.first(Topic.ROUNDS, LedgerEntry.class, e -> e.getEvent().equals(last));
+    RoundClosed forged = RoundClosed.newBuilder(last).setFactors(List.of(0.0, 0.0, 0.0)).build();
+    forged.setDigest(ContentDigest.of(run.id(), forged));
+    evidence.put(entry, new LedgerEntry(run.id(), forged));
+    for (LogRecord record : evidence.all(Topic.AGGREGATES)) {
+      if (record.value() instanceof AggregateShard shard && shard.getRound() == last.getRound()) {
+        shard.setValues(ByteBuffer.allocate(shard.getValues().remaining()));
+        shard.setDigest(ContentDigest.of(shard));
+      }
+    }
+    assertThat(evidence.verify().violation().orElseThrow().what()).startsWith("Factor 0 is 0.0");
   }
 
   @Test

@@ -198,6 +198,9 @@ final class Proof {
       LogTensors.encoding(update.getEncoding())
           .decode(update.getValues(), values, 0, values.length);
       double weight = delta ? contributor.getWeight() : 1;
+      if (delta && run.definition().getTraining().getClip()) {
+        weight *= round.getFactors().get(round.getContributors().indexOf(contributor));
+      }
       for (int i = 0; i < sum.length; i++) {
         sum[i] += weight * values[i];
       }

@@ -134,7 +134,8 @@ public final class SmallRun {
             List.of(),
             0.0,
             0,
-            ByteBuffer.allocate(0));
+            ByteBuffer.allocate(0),
+            List.of());
     closed.setDigest(ContentDigest.of(run.id(), closed));
     log.add(Topic.ROUNDS, 0, run.id(), new LedgerEntry(run.id(), closed));
   }

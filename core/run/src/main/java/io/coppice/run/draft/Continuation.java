@@ -40,7 +40,7 @@ public final class Continuation {
   /** Settings that are not taken over if the user changes another one. */
   private static final Map<String, String> DEPENDS =
       Map.of(
-          "encoding\\..*|evaluation.mode|agents.participants|training.weights|cost", PRIVACY,
+          "encoding\\..*|evaluation.mode|agents.participants|training.(weights|clip)|cost", PRIVACY,
           "agents.quorum|agents.participants", "agents.expected",
           "privacy.keepers", "privacy.partners",
           "training.server-learning-rate", "training.server-optimiser",

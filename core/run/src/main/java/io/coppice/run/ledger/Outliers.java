@@ -3,9 +3,14 @@ package io.coppice.run.ledger;
 import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.run.UpdateLimits;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
+import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /**
  * Finds updates that are far larger than most. A single one could ruin the model. In private runs,
@@ -22,6 +27,30 @@ public final class Outliers {
   private Outliers() {}
 
   /**
+   * The factors that shorten updates to the median length: norm clipping, as in Sun et al., "Can
+   * You Really Backdoor Federated Learning?" (2019).
+   *
+   * @param norms Euclidean norms of a round's deltas, at least one
+   */
+  public static List<Double> factors(List<Double> norms) {
+    double median = median(norms);
+    return norms.stream().map(norm -> norm > median ? median / norm : 1).toList();
+  }
+
+  /** The factor on a contributor's shards of a kind; 1 unless the round clips them. */
+  public static double factor(RoundClosed closed, ShardKind kind, String agentId) {
+    return IntStream.range(0, kind == ShardKind.DELTA ? closed.getFactors().size() : 0)
+        .filter(i -> closed.getContributors().get(i).getAgentId().equals(agentId))
+        .mapToDouble(closed.getFactors()::get)
+        .findFirst()
+        .orElse(1);
+  }
+
+  private static double median(Collection<Double> norms) {
+    return norms.stream().sorted().toList().get(norms.size() / 2);
+  }
+
+  /**
    * The updates to reject, by agent, each with its reason.
    *
    * @param norms Euclidean norms of all admitted updates of a round, by agent
@@ -31,7 +60,7 @@ public final class Outliers {
     if (norms.size() < LEAST_COMPARED) {
       return found;
     }
-    double median = norms.values().stream().sorted().toList().get(norms.size() / 2);
+    double median = median(norms.values());
     double most = Math.max(MOST_OF_MEDIAN * median, limits.harmlessNorm());
     String reason =
         "The update is too large: its norm is %.3g, and at most %.3g is allowed; the median of"

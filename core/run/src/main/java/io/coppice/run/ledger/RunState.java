@@ -501,6 +501,9 @@ public final class RunState {
         "round",
         "Round %d closes, but it is not open.",
         closed.getRound());
+    int factors = run.definition().getTraining().getClip() ? closed.getContributors().size() : 0;
+    expect(
+        closed.getFactors().size() == factors, "factors", "The round needs %d factors.", factors);
     expectLink(closed.getPreviousDigest());
     expect(
         closed.getDigest().equals(ContentDigest.of(run.id(), closed)),
@@ -880,9 +883,19 @@ public final class RunState {
             unblindings,
             run.isPrivate() ? FixedPoint.deltaUnit(run) : 0,
             voided,
-            deltasDigest);
+            deltasDigest,
+            factors(contributors));
     closed.setDigest(ContentDigest.of(run.id(), closed));
     return closed;
+  }
+
+  private List<Double> factors(List<Contributor> contributors) {
+    return run.definition().getTraining().getClip()
+        ? Outliers.factors(
+            contributors.stream()
+                .map(one -> Math.sqrt(participants.get(one.getAgentId()).getSquares()))
+                .toList())
+        : List.of();
   }
 
   /**

@@ -37,7 +37,7 @@ public sealed interface ShardSum {
   int size();
 
   /** Adds an update: deltas by weight, uploads as they are. */
-  void add(ShardValues values, long weight);
+  void add(ShardValues values, double weight);
 
   /** The mean of deltas, or else the sum, in the round's encoding. */
   ByteBuffer result(RoundClosed closed);
@@ -60,7 +60,7 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public void add(ShardValues values, long weight) {
+    public void add(ShardValues values, double weight) {
       sum.add(values.floats(), kind == ShardKind.DELTA ? weight : 1);
     }
 
@@ -83,7 +83,7 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public void add(ShardValues values, long weight) {
+    public void add(ShardValues values, double weight) {
       sum.add(values.numbers());
     }
 
@@ -113,7 +113,7 @@ public sealed interface ShardSum {
     }
 
     @Override
-    public void add(ShardValues values, long weight) {
+    public void add(ShardValues values, double weight) {
       sum.add(values.numbers());
     }
 

@@ -115,6 +115,13 @@ public final class Rules {
     RunDefinition defined = RunDefinition.of(run, 0);
     Algorithm algorithm = defined.algorithm();
     expect(
+        !run.getTraining().getClip()
+            || (!defined.isPrivate()
+                && !defined.hasExactSums()
+                && run.getTraining().getWeights() == UpdateWeights.EQUAL),
+        "training.clip",
+        "training.clip needs an open run that averages updates with equal weights; leave it out.");
+    expect(
         !defined.hasDifferentialPrivacy() || Double.isFinite(defined.limits(0).sensitivity()),
         Settings.EPSILON,
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",

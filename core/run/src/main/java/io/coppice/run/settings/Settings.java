@@ -440,6 +440,11 @@ public final class Settings {
                   "Share of the importance that agents send, the largest first; for sparse-ufloat8")
               .in("pruning.importanceShare"),
           Setting.of(
+              "training.clip",
+              choice(Map.of("true", true, "false", false)),
+              "false",
+              "Whether an open run shortens updates to the median length of their round"),
+          Setting.of(
                   LONG_SUMS,
                   choice(LongSums.values()),
                   "take",

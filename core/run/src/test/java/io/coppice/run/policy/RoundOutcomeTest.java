@@ -42,7 +42,8 @@ class RoundOutcomeTest {
             List.of(),
             0.0,
             0,
-            ByteBuffer.allocate(0));
+            ByteBuffer.allocate(0),
+            List.of());
     Mask mask = Mask.full(run.layout());
     float[] model = new float[run.layout().size()];
     return new FoldedRound(closed, mask, model, model, model, null, List.of(reported), null, null)

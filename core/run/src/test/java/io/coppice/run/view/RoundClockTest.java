@@ -65,7 +65,8 @@ class RoundClockTest {
             List.of(),
             0.0,
             0,
-            ByteBuffer.allocate(0)));
+            ByteBuffer.allocate(0),
+            List.of()));
   }
 
   @Test
