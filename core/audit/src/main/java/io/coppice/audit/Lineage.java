@@ -146,9 +146,18 @@ public final class Lineage {
   public static RunModel model(
       EvidenceSource source, RunDefinition run, EarlierRound round, int threads)
       throws InterruptedException {
-    Optional<String> seal = Optional.of(Digests.hex(round.getDigest()));
+    return model(
+        source, run, round.getRound(), Optional.of(Digests.hex(round.getDigest())), threads);
+  }
+
+  /**
+   * The same without a seal, if none is known. Round -1 gives the model that the run began with.
+   */
+  public static RunModel model(
+      EvidenceSource source, RunDefinition run, int round, Optional<String> seal, int threads)
+      throws InterruptedException {
     try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
-      return pass.modelAfter(round.getRound());
+      return pass.modelAfter(round);
     } catch (Pending missing) {
       throw missing.otherwise();
     }

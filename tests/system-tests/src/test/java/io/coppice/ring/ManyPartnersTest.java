@@ -207,7 +207,7 @@ class ManyPartnersTest {
     Member relying = members.getLast();
     Await.until(
         "it has its model",
-        () -> Files.exists(relying.home.file("models/eleven-2.onnx")),
+        () -> Files.exists(relying.home.file("current/model.onnx")),
         relying.output::toString);
     assertThat(relying.output.toString()).containsOnlyOnce(QUESTION);
     assertThat(members.get(1).output.toString()).doesNotContain(QUESTION);

@@ -11,13 +11,9 @@ import io.coppice.schemas.RoundEvaluated;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
-import java.util.OptionalDouble;
 import java.util.function.BiConsumer;
-import java.util.function.Function;
-import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
  * The figures of a model card on one test set. An estimate has a value and a 95 % confidence
@@ -75,18 +71,9 @@ final class Results {
           json);
       return;
     }
-    int[][] counts = answers.confusion();
-    Function<IntFunction<Integer>, List<Integer>> byClass =
-        count -> IntStream.range(0, counts.length).mapToObj(count).toList();
-    classes(
-        new ClassMetrics(
-            byClass.apply(c -> IntStream.of(counts[c]).sum()),
-            byClass.apply(c -> Stream.of(counts).mapToInt(row -> row[c]).sum()),
-            byClass.apply(c -> counts[c][c]),
-            OptionalDouble.empty()),
-        names,
-        json);
-    json.put("meanConfidence", answers.meanConfidence(all)).putPOJO("confusion", counts);
+    classes(answers.classMetrics(), names, json);
+    json.put("meanConfidence", answers.meanConfidence(all))
+        .putPOJO("confusion", answers.confusion());
     calibration(
         all,
         answers::confidence,

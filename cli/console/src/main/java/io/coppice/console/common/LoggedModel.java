@@ -2,11 +2,7 @@ package io.coppice.console.common;
 
 import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.LogOption.OpenLog;
-import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
@@ -65,16 +61,6 @@ public final class LoggedModel {
       throw UserError.badInput(
           "--round is %d; run %s has models for %d (the initial model) to %d.",
           round, run.id(), first, run.lastRound());
-    }
-  }
-
-  /** How good a model is, such as {@code accuracy 0.9485}. */
-  public static String score(TrainedModel model, Dataset samples) {
-    try (Evaluator evaluator = new Evaluator(model.architecture(), model.loss())) {
-      Evaluation result = evaluator.evaluate(model.parameters(), model.mask(), samples);
-      return result.metrics() instanceof NumberMetrics numbers
-          ? "mean absolute error " + Figures.digits(numbers.error(), 4)
-          : "accuracy " + Figures.decimals(result.accuracy(), 4);
     }
   }
 

@@ -1,17 +1,15 @@
 package io.coppice.console.join;
 
 import io.coppice.agent.SharedDevice;
+import io.coppice.console.card.ModelCard;
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
-import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.Evaluator;
-import io.coppice.learning.training.NumberMetrics;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -19,19 +17,18 @@ import io.coppice.run.view.LabelCheck;
 import io.coppice.run.view.Personalisation;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 
 /**
  * Adapts the model of each run to a partner, and tells it what that is worth beside a model of its
@@ -39,43 +36,34 @@ import java.util.function.Predicate;
  */
 final class LocalBaseline {
 
+  private static final Duration FIRST_PAUSE = Duration.ofSeconds(2);
+  private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
+
   private final PartnerHome home;
   private final Log log;
   private final SharedDevice device;
   private final Consumer<String> say;
   private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
-  private final Set<String> trained = new HashSet<>();
+  private final FinishedRuns finished;
+  private final AtomicBoolean hasRunEnded = new AtomicBoolean(true);
+  private Set<String> active = Set.of();
+  private Instant lastLook = Instant.now();
+  private Duration pause = FIRST_PAUSE;
 
   LocalBaseline(PartnerHome home, Log log, SharedDevice device, Consumer<String> say) {
     this.home = home;
     this.log = log;
     this.device = device;
     this.say = say;
+    finished = new FinishedRuns(home, log, say);
   }
 
-  /** Plans a comparison for each run that the agent has left since the last call. */
-  void onRuns(Set<String> active, OwnData data) {
-    trained.removeAll(active);
-    for (String id : trained) {
-      Predicate<RunDefinition> isIt = run -> run.id().equals(id);
-      due.add(() -> last(isIt, Instant.MAX).ifPresent(view -> adapt(view, data)));
+  /** Takes the runs that the agent works on now. */
+  void onRuns(Set<String> now) {
+    if (!now.containsAll(active)) {
+      hasRunEnded.set(true);
     }
-    trained.clear();
-    trained.addAll(active);
-  }
-
-  /** Plans the adaptation that a restart may have cut short. */
-  void onStart(OwnData data) {
-    Instant now = Instant.now();
-    due.add(
-        () ->
-            last(run -> true, now)
-                .filter(view -> !Files.exists(file(view.run())))
-                .ifPresent(view -> adapt(view, data)));
-  }
-
-  private Path file(RunDefinition run) {
-    return home.file("models").resolve(run.id() + ".onnx");
+    active = now;
   }
 
   /** Plans a test of the last model on the samples that no run has used so far. */
@@ -83,25 +71,39 @@ final class LocalBaseline {
     Lots lots = new Lots(home, data);
     Instant now = Instant.now();
     if (lots.used(data, true).size() > 0 && lots.used(data, false).size() > 0) {
-      due.add(() -> last(run -> true, now).ifPresent(view -> test(view, data, lots)));
+      due.add(() -> last(now).ifPresent(view -> test(view, data, lots)));
     }
   }
 
-  void computeNext() {
-    if (device.isIdle() && !due.isEmpty()) {
+  void computeNext(OwnData data) {
+    if (!device.isIdle()) {
+      return;
+    }
+    if (!due.isEmpty()) {
       due.remove().run();
+    } else if (hasRunEnded.getAndSet(false)) {
+      look(data, FIRST_PAUSE);
+    } else if (lastLook.plus(pause).isBefore(Instant.now())) {
+      look(data, Collections.min(List.of(pause.multipliedBy(2), LONGEST_PAUSE)));
     }
   }
 
-  /** The newest of some runs that has trained with this partner, and had ended at a time. */
-  private Optional<RunView> last(Predicate<RunDefinition> which, Instant at) {
+  private void look(OwnData data, Duration untilRetry) {
+    lastLook = Instant.now();
+    pause = untilRetry;
+    try {
+      if (finished.takeNew((view, series, card) -> choose(view, series, card, data))) {
+        pause = LONGEST_PAUSE;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The newest run that has trained with this partner, and had ended at a time. */
+  private Optional<RunView> last(Instant at) {
     return log.runs().reversed().stream()
-        .filter(
-            run ->
-                which.test(run)
-                    && run.isComputable()
-                    && run.isPrivate()
-                    && run.partnerKey(home.partner()).isPresent())
+        .filter(finished::isOwn)
         .map(run -> RunView.of(log, List.of(run)).getFirst())
         .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())
         .filter(view -> view.finished().filter(end -> end.getFinishedAt().isBefore(at)).isPresent())
@@ -111,37 +113,56 @@ final class LocalBaseline {
   private void test(RunView view, Dataset data, Lots lots) {
     RunDefinition run = view.run();
     Dataset fitted = UserError.reading("Your new data do not fit " + run.id(), () -> run.fit(data));
-    Dataset fresh = lots.used(fitted, false);
+    Dataset fresh = lots.used(data, false);
     Dataset others = lots.used(fitted, true);
-    if (fresh.size() > 0 && others.size() > 0) {
-      RunModel model = TrainedModels.best(log, view);
+    int count = lots.used(fitted, false).size();
+    if (count > 0 && others.size() > 0) {
+      TrainedModel model = TrainedModels.of(log, run, TrainedModels.best(log, view));
       say.accept(
-          "%s is %s your %s, and %s the others."
+          "%s has %s on your %s, and %s on the others."
               .formatted(
                   run.id(),
-                  score(run, model.parameters(), model.mask(), fresh),
-                  Figures.count(fresh.size(), "new sample"),
-                  score(run, model.parameters(), model.mask(), others)));
+                  new Answers(model, fresh).score(),
+                  Figures.count(count, "new sample"),
+                  new Answers(model, lots.used(data, true)).score()));
+      TrainedModel alone =
+          model.with(run.architecture(), Mask.full(run.layout()), alone(run, others));
       say.accept(
-          "A model of your earlier data alone is " + alone(run, others, fresh) + " the new ones.");
+          "A model of your earlier data alone has "
+              + new Answers(alone, fresh).score()
+              + " on the new ones.");
     }
   }
 
-  private void adapt(RunView view, OwnData data) {
+  private void choose(RunView view, String series, ModelCard common, OwnData data)
+      throws IOException {
     RunDefinition run = view.run();
     if (run.continuesFrom().isEmpty()) {
       LabelCheck.doubt(log, view, run, data.newest()).ifPresent(say);
     }
-    TrainedModel common = TrainedModels.of(log, run, TrainedModels.best(log, view));
+
     float[] initial = Personalisation.initial(log, run);
-    Personalisation found =
-        UserError.reading(
-                "Your data cannot adapt " + run.id(),
-                () ->
-                    Personalisation.of(
-                        run, common, initial, data.newest(), data.test(run, say), this::awaitIdle))
-            .followingScores();
-    found.save(file(run));
+    Dataset train = data.newest();
+    Optional<Dataset> test = data.test(run, say);
+    new ModelChoice(new ModelStore(home), series, test.orElse(train), test.isPresent(), say)
+        .offer(common, () -> adapt(run, common.model(), initial, train, test));
+  }
+
+  /** Empty if the common model is better. */
+  private Optional<TrainedModel> adapt(
+      RunDefinition run,
+      TrainedModel common,
+      float[] initial,
+      Dataset train,
+      Optional<Dataset> test) {
+    Personalisation found;
+    try {
+      found =
+          Personalisation.of(run, common, initial, train, test, this::awaitIdle).followingScores();
+    } catch (IllegalArgumentException e) {
+      say.accept("Your data cannot adapt " + run.id() + ": " + e.getMessage());
+      return Optional.empty();
+    }
     say.accept(
         "%s, %s on %s: alone %s, together %s, adapted %s."
             .formatted(
@@ -157,37 +178,25 @@ final class LocalBaseline {
               + " train.csv and test.csv in one directory.");
     }
     say.accept(
-        "You keep the %s model: %s. Against alone: %s. Adapted against together: %s."
+        "Against alone: %s. Adapted against together: %s."
             .formatted(
-                found.keepsAdapted() ? "adapted" : "common",
-                file(run),
                 Personalisation.text(found.kept().gain()),
                 Personalisation.text(found.adaptationGain())));
+    return Optional.of(found.adapted().model()).filter(_ -> found.keepsAdapted());
   }
 
-  private String alone(RunDefinition run, Dataset train, Dataset test) {
+  private float[] alone(RunDefinition run, Dataset train) {
     Dataset usable = Anonymity.withoutWildValues(train);
     Datasets.Parts parts = Datasets.holdOut(usable);
     SoloTrainer trainer =
         Personalisation.alone(run, Personalisation.initial(log, run), this::awaitIdle);
     Dataset judged = parts.test().size() > 0 ? parts.test() : usable;
-    float[] model =
-        trainer.finish(trainer.search(parts.train(), judged, run.learningRate(0)), usable);
-    return score(run, model, Mask.full(run.layout()), test);
+    return trainer.finish(trainer.search(parts.train(), judged, run.learningRate(0)), usable);
   }
 
   private void awaitIdle() {
     while (!device.isIdle()) {
       LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
-    }
-  }
-
-  private static String score(RunDefinition run, float[] model, Mask mask, Dataset samples) {
-    try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
-      Evaluation result = evaluator.evaluate(model, mask, samples);
-      return result.metrics() instanceof NumberMetrics numbers
-          ? "off by a mean of " + Figures.digits(numbers.error(), 4) + " on"
-          : "right on " + Figures.decimals(100 * result.accuracy(), 1) + " % of";
     }
   }
 }

@@ -135,7 +135,7 @@ public final class TakingPart implements AutoCloseable {
     List<?> answers = answers();
     Set<String> open = Set.of();
     baseline.onNewSamples(data.newest());
-    baseline.onStart(data);
+
     new Readings(home).adoptEarlier(log);
     LogMemory memory = new LogMemory(home, log, this::say);
     every(Duration.ofMillis(500), () -> memory.look(this::startOver));
@@ -143,7 +143,7 @@ public final class TakingPart implements AutoCloseable {
     every(Duration.ofHours(1), renewal);
     every(Duration.ofSeconds(2), () -> ask(questions, renewal));
     every(data.interval(), this::takeNewData);
-    every(Duration.ofSeconds(1), baseline::computeNext);
+    every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
     Set<String> told = Set.of();
 
     while (!stop.await(Duration.ofMillis(500))) {
@@ -166,7 +166,7 @@ public final class TakingPart implements AutoCloseable {
         answers = newest;
         agent.reconsider();
       }
-      baseline.onRuns(agent.activeRunIds(), data);
+      baseline.onRuns(agent.activeRunIds());
     }
   }
 

@@ -6,5 +6,10 @@ import picocli.CommandLine.Command;
 @Command(
     name = "model",
     mixinStandardHelpOptions = true,
-    subcommands = {ModelCheckCommand.class, ModelExportCommand.class, ModelBenchmarkCommand.class})
+    subcommands = {
+      ModelCheckCommand.class,
+      ModelExportCommand.class,
+      ModelBenchmarkCommand.class,
+      ModelUseCommand.class
+    })
 public final class ModelCommand {}

@@ -8,6 +8,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
@@ -132,14 +133,14 @@ final class ModelExportCommand extends Subcommand {
       return "Its accuracy is not tested; name test data with --data.";
     }
     Path path = data != null ? data : CoppiceHome.resolve("data", "mnist");
-    Dataset samples =
-        UserError.reading("--data", () -> Datasets.open(path, Split.TEST).fit(model.data(), input));
+    Dataset read = UserError.reading("--data", () -> Datasets.open(path, Split.TEST));
+    Dataset samples = UserError.reading("--data", () -> read.fit(model.data(), input));
     samples.notes().forEach(err::println);
     return String.format(
         "On %s of %s: %s%s.",
         Figures.count(samples.size(), "sample"),
         data != null ? data : "the digits that come with Coppice",
-        LoggedModel.score(rounded, samples),
-        int8 ? "; before rounding, " + LoggedModel.score(model, samples) : "");
+        new Answers(rounded, read).score(),
+        int8 ? "; before rounding, " + new Answers(model, read).score() : "");
   }
 }

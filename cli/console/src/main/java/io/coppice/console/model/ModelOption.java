@@ -34,6 +34,14 @@ final class ModelOption {
   @Option(names = "--round", paramLabel = "N", showDefaultValue = Visibility.NEVER)
   private Integer round;
 
+  boolean namesRun() {
+    return runId != null || round != null;
+  }
+
+  Optional<Path> file() {
+    return Optional.ofNullable(source.model).map(model -> model.file);
+  }
+
   /** Closes the log again, so that no broker disturbs what is timed later. */
   ModelCard read() throws Exception {
     if (source.model == null) {
@@ -41,7 +49,7 @@ final class ModelOption {
         return LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
       }
     }
-    if (runId != null || round != null) {
+    if (namesRun()) {
       throw UserError.badInput(
           "RUN and --round choose a model in a log, but --model names a file with a single"
               + " model.");

@@ -2,6 +2,7 @@ package io.coppice.console.model;
 
 import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.Subcommand;
+import io.coppice.console.join.ModelStore;
 import io.coppice.console.predict.Prediction;
 import io.coppice.console.predict.VideoPrediction;
 import io.coppice.console.predict.VideoSource;
@@ -36,6 +37,9 @@ public final class PredictCommand extends Subcommand {
   @Option(names = "--json")
   private boolean json;
 
+  /** Whose model it is; empty for one from elsewhere. */
+  private Optional<ModelStore> partner = Optional.empty();
+
   @Override
   protected void execute() throws Exception {
 
@@ -55,6 +59,24 @@ public final class PredictCommand extends Subcommand {
     }
   }
 
+  private ModelCard readModel() throws Exception {
+    boolean isChosen =
+        chosen.namesRun()
+            || spec.commandLine().getParseResult().matchedArgs().stream()
+                .anyMatch(arg -> arg.group() != null);
+    partner = isChosen ? chosen.file().flatMap(ModelStore::around) : ModelStore.near(Path.of(""));
+    ModelCard card;
+    if (isChosen || partner.isEmpty()) {
+      card = chosen.read();
+    } else {
+      ModelStore store = partner.get();
+      card = UserError.reading(() -> ModelCard.read(store.file(store.current())));
+      store.otherSeries().forEach(err::println);
+    }
+    card.notes(Instant.now()).forEach(err::println);
+    return card;
+  }
+
   private void answerVideo() throws Exception {
     VideoSource source = VideoSource.of(video, System.getProperty("os.name"));
     if (!source.isLive()) {
@@ -62,7 +84,7 @@ public final class PredictCommand extends Subcommand {
     }
     boolean printsRows = json && predictions == null;
     try (VideoPrediction prediction =
-            new VideoPrediction(chosen.read().model(), source, printsRows ? err : out, err);
+            new VideoPrediction(readModel().model(), source, printsRows ? err : out, err);
         Writer file =
             predictions == null ? Writer.nullWriter() : Files.newBufferedWriter(predictions);
         StopSignal stop = new StopSignal(() -> {}, 10)) {
@@ -86,8 +108,9 @@ public final class PredictCommand extends Subcommand {
       throw UserError.badInput("--data takes tables and images; name a video with --video.");
     }
     checkNotOverwritten(data);
-    ModelCard card = chosen.read();
-    Prediction prediction = new Prediction(card.model(), data, Optional.empty());
+    ModelCard card = readModel();
+    Prediction prediction =
+        new Prediction(card.model(), data, partner.flatMap(store -> store.home().data()));
     if (predictions == null) {
       prediction.write(out, json);
     } else {
@@ -101,7 +124,7 @@ public final class PredictCommand extends Subcommand {
           });
       out.printf("%s has all answers.%n", predictions);
     }
-    card.notes(Instant.now()).forEach(err::println);
+
     prediction.notes(card.accuracy()).forEach(err::println);
   }
 }

@@ -8,14 +8,25 @@ import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Predictor;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** What a model says about each sample of a data set, and how right that is where labels exist. */
 public final class Answers {
+
+  /** Standard errors that chance explains. */
+  public static final double CHANCE = 2;
 
   /** Confidence and accuracy of a calibrated model differ by at most this. */
   private static final double CALIBRATED = 0.05;
@@ -117,10 +128,70 @@ public final class Answers {
     return counts;
   }
 
+  /** Whether two classes are clearly more often taken for each other than recognised. */
+  public boolean showSwappedLabels() {
+    int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion();
+    double[] sizes = Stream.of(counts).mapToDouble(row -> IntStream.of(row).sum()).toArray();
+    for (int a = 0; a < counts.length; a++) {
+      for (int b = 0; b < a; b++) {
+        double excess =
+            (counts[a][b] - counts[a][a]) / sizes[a] + (counts[b][a] - counts[b][b]) / sizes[b];
+        if (excess > CHANCE * Math.sqrt(1 / sizes[a] + 1 / sizes[b])) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * By how many standard errors these answers are worse than another model's to the same data. This
+   * is McNemar's test, on the summed differences of each person. If a class is rare, all classes
+   * weigh the same.
+   *
+   * @param other may know fewer classes
+   * @param margin an excess error that does not count: in accuracy, or in standard deviations of
+   *     the target
+   */
+  public double worseThan(Answers other, double margin) {
+    boolean balances = inputs.target().isEmpty() && classMetrics().rare().isPresent();
+    List<Integer> sizes = balances ? classMetrics().samples() : List.of();
+    double allowed = margin * inputs.target().map(Target::deviation).orElse(1.0);
+    long[] sources = inputs.sources();
+    Map<Long, Double> excess = new HashMap<>();
+    for (int i : labelled()) {
+      excess.merge(
+          sources[i],
+          (error(i) - other.error(i) - allowed) / (balances ? sizes.get(inputs.label(i)) : 1),
+          Double::sum);
+    }
+    double squares = excess.values().stream().mapToDouble(x -> x * x).sum();
+    return squares == 0
+        ? 0
+        : excess.values().stream().mapToDouble(x -> x).sum() / Math.sqrt(squares);
+  }
+
+  /** Of at least one labelled sample; without AUC. */
+  public ClassMetrics classMetrics() {
+    int[][] counts = confusion();
+    Function<IntFunction<Integer>, List<Integer>> byClass =
+        count -> IntStream.range(0, counts.length).mapToObj(count).toList();
+    return new ClassMetrics(
+        byClass.apply(c -> IntStream.of(counts[c]).sum()),
+        byClass.apply(c -> Stream.of(counts).mapToInt(row -> row[c]).sum()),
+        byClass.apply(c -> counts[c][c]),
+        OptionalDouble.empty());
+  }
+
   /** How good the answers to labelled samples are, such as {@code accuracy 0.9485}. */
   public String score(int[] samples) {
     return inputs.target().isPresent()
         ? format("mean absolute error %s", Notation.plain(Moments.rounded(meanError(samples), 4)))
         : format("accuracy %.4f", 1 - meanError(samples));
+  }
+
+  /** The same for all labelled samples. */
+  public String score() {
+    return score(labelled());
   }
 }

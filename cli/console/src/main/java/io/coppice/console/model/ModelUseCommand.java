@@ -1,0 +1,39 @@
+package io.coppice.console.model;
+
+import io.coppice.console.card.ModelCard;
+import io.coppice.console.common.Subcommand;
+import io.coppice.console.join.ModelStore;
+import io.coppice.run.user.UserError;
+import java.nio.file.Path;
+import java.time.Instant;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code coppice model use}. */
+@Command(name = "use", mixinStandardHelpOptions = true)
+final class ModelUseCommand extends Subcommand {
+
+  @Parameters(paramLabel = "RUN")
+  private String name;
+
+  @Override
+  protected void execute() throws Exception {
+    ModelStore store =
+        ModelStore.near(Path.of(""))
+            .orElseThrow(
+                () ->
+                    UserError.badInput(
+                        "No partner is here; change into the directory of 'coppice join'."));
+    store.use(
+        name.equals("previous")
+            ? store
+                .before(store.current())
+                .findFirst()
+                .orElseThrow(
+                    () -> UserError.failed("You have no model before %s.", store.current()))
+            : name);
+    out.printf(
+        "The current model is %s. Only a later run of its series replaces it.%n", store.current());
+    ModelCard.read(store.file(store.current())).notes(Instant.now()).forEach(out::println);
+  }
+}
