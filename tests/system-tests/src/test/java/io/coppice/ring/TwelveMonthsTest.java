@@ -1,9 +1,11 @@
 package io.coppice.ring;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.console.CommandRun;
+import io.coppice.console.join.PartnerHome;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.ring.Machine.Command;
 import io.coppice.run.relay.Membership;
@@ -40,6 +42,7 @@ class TwelveMonthsTest extends CoalitionStory {
   private Machine south;
   private String head;
   private List<String> rows;
+  private double bestAccuracy;
 
   @BeforeEach
   void open() throws IOException {
@@ -70,6 +73,89 @@ class TwelveMonthsTest extends CoalitionStory {
     proxy.close();
   }
 
+  @Override
+  void awaitEnd(String run) {
+    super.awaitEnd(run);
+    if (bestAccuracy > 0) {
+      predict();
+    }
+  }
+
+  /** North's daily job, while {@code join} may replace the model. Returns its messages. */
+  private String predict() {
+    CommandRun job =
+        CommandRun.of(
+            "predict",
+            "--model=" + north.file("north/current/model.onnx"),
+            "--data=" + operator.file("test.csv"));
+    assertThat(job.err()).contains("Model of run tumours-", "Answered: 80 of 80");
+    double accuracy =
+        job.out().lines().filter(line -> line.matches("\\d+,(\\w+),\\1,.*")).count() / 80.0;
+    assertThat(accuracy).as(job.err()).isGreaterThan(Math.max(0.85, bestAccuracy - 0.05));
+    bestAccuracy = Math.max(bestAccuracy, accuracy);
+    return job.err();
+  }
+
+  private void awaitChoice(Machine hospital, String run) {
+    PartnerHome home =
+        new PartnerHome("", hospital.file(hospital.file("").getFileName().toString()));
+    Await.until(
+        run + " is considered",
+        () -> home.lines("models.txt").stream().anyMatch(line -> line.startsWith(run + " ")),
+        joins.get(hospital)::output);
+  }
+
+  /** South swaps its labels by mistake. East is hostile, and poisons its data in the same way. */
+  private void badMonth() throws IOException {
+    for (Machine hospital : List.of(north, south)) {
+      awaitChoice(hospital, "tumours-9");
+    }
+    String newest = predict();
+    north.run("model", "use", "previous");
+    String chosen = predict();
+    assertThat(chosen).isNotEqualTo(newest);
+    reboot(north);
+    Path ofSouth = south.file("south/current").toRealPath();
+
+    swapLabels(east, south);
+    start("--from last:tumours-1 --learning-rate 0.2 --set training.local-steps=100");
+    awaitEnd("tumours-10");
+    awaitStatus("tumours-10", "The run made the model worse");
+    for (Machine hospital : List.of(north, south)) {
+      joins.get(hospital).await("tumours-10: Warning: The run made the model worse");
+      awaitChoice(hospital, "tumours-10");
+    }
+    joins.get(south).await("Are your labels swapped?");
+    assertThat(north.output() + operator.output() + command("run status"))
+        .doesNotContain("swapped");
+    assertThat(south.file("south/current").toRealPath()).isEqualTo(ofSouth);
+    assertThat(north.run("predict", "--data", "patients.csv"))
+        .contains(
+            chosen.lines().findFirst().orElseThrow(), "model use dense-", "Answered: 100 of 100");
+    swapLabels(east, south);
+  }
+
+  private void swapLabels(Machine... hospitals) throws IOException {
+    for (Machine hospital : hospitals) {
+      Path file = hospital.file("patients.csv");
+      Command join = joins.get(hospital);
+      int told = join.output().length();
+      write(
+          file,
+          head,
+          Files.readAllLines(file).stream()
+              .skip(1)
+              .map(
+                  row ->
+                      row.replaceFirst("[a-z]+$", row.endsWith("benign") ? "malignant" : "benign"))
+              .toList());
+      Await.until(
+          "the file is read",
+          () -> join.output().indexOf(" samples with ", told) >= 0,
+          join::output);
+    }
+  }
+
   /** What the cron job does. */
   private void month(int month) {
     start("--from last:tumours-1");
@@ -89,7 +175,7 @@ class TwelveMonthsTest extends CoalitionStory {
     southJoins();
     westLeaves();
     archive();
-    month(10);
+    badMonth();
     noise();
     joins.get(east).await("Against alone: ");
     assertThat(joins.get(east).output().split("A new set of partners"))
@@ -152,6 +238,11 @@ class TwelveMonthsTest extends CoalitionStory {
                 "result", "--data", "patients.csv", "--command-config", "north/relay.properties"))
         .contains("Run tumours-1 is verified.", "On patients.csv, only for you:", "density 0.3");
     assertThat(north.file("tumours-1/model.onnx")).exists();
+    assertThat(north.file("tumours-1/model.onnx.card.html"))
+        .content(UTF_8)
+        .contains("east, north, west", "On your data", "recomputed");
+    awaitChoice(north, "tumours-1");
+    predict();
   }
 
   private void dataChange() throws IOException {
@@ -162,7 +253,7 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(joins.get(north).output()).contains("Run tumours-3 uses 50 of your 99 samples");
 
     write(north.file("patients.csv"), head, rows.subList(80, 180));
-    joins.get(north).await("of your 50 new samples");
+    joins.get(north).await("on your 50 new samples");
     write(west.file("patients.csv"), head.replace("mean area", "remarks"), rows.subList(320, 450));
     joins.get(west).await("Your earlier data stay in use");
     month(4);
@@ -255,6 +346,10 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(command("result tumours-11 --out", operator.file("noisy")))
         .contains("Trained with differential privacy")
         .doesNotContain("Warning");
+    assertThat(operator.file("noisy/model.onnx.card.html"))
+        .content(UTF_8)
+        .contains("epsilon 8", "tumours-11 ← ", "Confusion matrix")
+        .doesNotContain("your data");
     assertThat(OnnxFile.read(operator.file("noisy/model.onnx")).privacy())
         .contains("epsilon 8, delta 1e-5", "are not protected");
 
