@@ -207,8 +207,11 @@ class ManyPartnersTest {
     Member relying = members.getLast();
     Await.until(
         "it has its model",
-        () -> Files.exists(relying.home.file("current/model.onnx")),
+        () -> relying.home.lines("models.txt").toString().contains("eleven-2 "),
         relying.output::toString);
+    assertThat(relying.home.file("current/model.onnx.card.json"))
+        .content()
+        .contains("Not verified here", "p01, p02");
     assertThat(relying.output.toString()).containsOnlyOnce(QUESTION);
     assertThat(members.get(1).output.toString()).doesNotContain(QUESTION);
     for (RunLog log : logs) {
