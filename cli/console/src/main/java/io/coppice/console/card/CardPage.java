@@ -41,7 +41,8 @@ final class CardPage {
     fact(
         "From",
         columns.isEmpty()
-            ? card.path("input").asText() + " values (channels, height, width)"
+            ? list(card.path("input"), JsonNode::asText).replace(",", " x")
+                + " values (channels, height, width)"
             : list(columns, CardPage::column));
     fact(
         "Trained by",
@@ -55,6 +56,8 @@ final class CardPage {
             + (card.path("secureAggregation").asBoolean()
                 ? ". A private run does not tell how many samples each has."
                 : ""));
+    int window = card.at("/input/2").asInt();
+    fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows");
     fact("Date", card.path("trained").asText().replaceFirst("T.*", ""));
     fact(
         "Network",
@@ -187,7 +190,7 @@ final class CardPage {
         areNumbers ? "observed" : "share of right answers");
     for (int at = 0; at <= 100; at += 50) {
       add(
-          "<text x=%d y=7>%s</text><text x=%1$d y=-3 transform='rotate(-90)'>%2$s</text>",
+          "<text x=%d y=8>%s</text><text x=%1$d y=-5 transform='rotate(-90)'>%2$s</text>",
           at, Notation.plain(Moments.rounded(range.getMin() + span * at / 100, 3)));
     }
     for (JsonNode bin : bins) {

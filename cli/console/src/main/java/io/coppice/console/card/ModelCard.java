@@ -11,6 +11,7 @@ import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.nn.Architecture;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.CoppiceVersion;
@@ -55,17 +56,12 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
             .put("run", model.run())
             .put("round", model.round())
             .put("network", model.architecture().network())
-            .put(
-                "input",
-                model.architecture().channels()
-                    + " x "
-                    + model.architecture().height()
-                    + " x "
-                    + model.architecture().width())
             .put("activeParameters", model.mask().activeParameters())
             .put("privacy", model.privacy())
             .put("verification", "Not verified; 'coppice result' does that.");
     json.set("data", model.data().toJson());
+    Architecture network = model.architecture();
+    json.putArray("input").add(network.channels()).add(network.height()).add(network.width());
     json.putArray("warnings");
     return new ModelCard(model, json);
   }
