@@ -47,7 +47,7 @@ public final class Prediction {
     model = trained.data();
     int window =
         model.columns().isEmpty()
-            ? 1
+            ? 0
             : trained.architecture().stack().input().size() / model.inputs();
     Function<Path, Dataset> reader =
         file -> UserError.reading("--data", () -> Datasets.openToPredict(file, window, trainedOn));

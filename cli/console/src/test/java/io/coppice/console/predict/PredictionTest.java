@@ -130,10 +130,17 @@ class PredictionTest {
     ImageIO.write(image, "png", directory.resolve("dark.png").toFile());
     image.setRGB(0, 0, 0xff0000);
     ImageIO.write(image, "png", directory.resolve("dot.png").toFile());
+    Files.copy(
+        directory.resolve("dot.png"),
+        Files.createDirectory(directory.resolve("monday")).resolve("a.png"));
+    Files.writeString(directory.resolve("answers.csv"), "image,predicted\ndot.png,0\n");
     TrainedModel model = model(DataSpec.numbered(2), 3, 4, 4);
     assertThat(lines(new Prediction(model, directory, Optional.empty()), false))
         .containsExactly(
-            "image,predicted,p_0,p_1,warning", "dark.png,,,,empty", "dot.png,0,0.7311,0.2689,");
+            "image,predicted,p_0,p_1,warning",
+            "dark.png,,,,empty",
+            "dot.png,0,0.7311,0.2689,",
+            "monday/a.png,0,0.7311,0.2689,");
     assertThat(lines(new Prediction(model, directory.resolve("dot.png"), Optional.empty()), false))
         .endsWith("dot.png,0,0.7311,0.2689,");
   }

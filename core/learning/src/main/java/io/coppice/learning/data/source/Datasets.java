@@ -127,9 +127,10 @@ public final class Datasets {
   }
 
   /**
-   * Reads data for a trained model: a single image, or what {@link #open} takes as test data.
+   * Reads data for a trained model: an image, a folder of images, or what {@link #open} takes as
+   * test data.
    *
-   * @param window rows of a table that the model takes at once, at least 1
+   * @param window rows of a table that the model takes at once; 0 if it takes no table
    * @param trainedOn the owner's training data, whose options count if the new data have none
    * @throws DataFormatException as {@link #open} does
    */
@@ -143,8 +144,16 @@ public final class Datasets {
                 List.of(new Images.Sample(image, "", "", 0)),
                 (_, content) -> new People(1, content));
           }
+          Optional<Dataset> images =
+              window == 0 && Files.isDirectory(path)
+                  ? ImageFolders.in(path).toPredict()
+                  : Optional.empty();
+          if (images.isPresent()) {
+            return images.get();
+          }
           DataSource source =
-              Formats.at(path, folder -> TableOptions.toPredict(folder, window, trainedOn));
+              Formats.at(
+                  path, folder -> TableOptions.toPredict(folder, Math.max(1, window), trainedOn));
           return source.test().orElse(source.train()).get();
         });
   }

@@ -219,6 +219,24 @@ final class ImageFolders {
     return new DataSource(() -> read(train).noting(notes), Optional.of(() -> read(test)));
   }
 
+  /**
+   * All images at any depth, unless they are divided for training and tests. A folder may name
+   * their class.
+   */
+  Optional<Dataset> toPredict() {
+    if (!haveImages() || inmost.folders.stream().anyMatch(Folder::isPart)) {
+      return Optional.empty();
+    }
+    List<Images.Sample> all = new ArrayList<>();
+    inmost.images.forEach(path -> all.add(sample(path, "", 0)));
+    inmost.folders.forEach(
+        folder -> folder.allImages().forEach(path -> all.add(sample(path, folder.name(), 0))));
+    Notes notes = new Notes();
+    leftOut("file%s without an image", root.all(Folder::others).toList(), notes);
+    return Optional.of(
+        Images.read(all, (rows, content) -> new People(rows.length, content)).noting(notes.list()));
+  }
+
   /** Reads parts that have a folder for each class. */
   private Dataset read(List<Folder> parts) {
     List<Images.Sample> samples = new ArrayList<>();
