@@ -124,6 +124,7 @@ public final class Continuation {
     return among.stream()
         .filter(other -> isInVain && before.equals(Optional.of(other.run().id())))
         .filter(other -> !other.isArchived())
+        .filter(other -> Assessment.of(other).level() != Assessment.Level.USELESS)
         .findFirst()
         .orElse(view);
   }

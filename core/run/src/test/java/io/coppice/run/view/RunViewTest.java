@@ -276,6 +276,14 @@ class RunViewTest {
         .startsWith("Warning: Skipped 1 sum, far too long (round 1)");
   }
 
+  @Test
+  void aSeriesThatHasLearnedNothingYetContinues() {
+    RunView first = finished("first", null, right(50, 50, 0.7));
+    RunView next = finished("next", first, right(50, 50, 0.7), right(51, 51, 0.69));
+
+    assertThat(Continuation.source("last", List.of(first, next), next)).isSameAs(next);
+  }
+
   private String level(Evaluation... evaluations) {
     return Assessment.of(finished("run", null, evaluations)).level().name();
   }
