@@ -260,7 +260,8 @@ class PageTest {
       assertThat(page.locator(".state")).hasText("stands still");
       assertThat(page.locator(".lead").innerText()).doesNotContain(" left.");
       page.navigate(address(""));
-      assertThat(page.locator(".trouble")).containsText("still stands still. Round 3 has waited");
+      assertThat(page.locator(".trouble"))
+          .containsText(Pattern.compile("Round 3 has waited \\d:\\d\\d for agent-0"));
     }
   }
 
