@@ -22,8 +22,9 @@ from cryptography.hazmat.primitives.serialization import load_der_private_key, l
 import ml_kem
 
 KINDS = ("DELTA", "IMPORTANCE")
-WIDTH = {"DELTA": 4, "IMPORTANCE": 8}
-LIMIT = {"DELTA": 1 << 30, "IMPORTANCE": 1 << 62}
+WIDTH = {"INT16": 2, "INT32": 4, "INT64": 8}
+LIMIT = {"INT16": 1 << 14, "INT32": 1 << 30, "INT64": 1 << 62}
+IN_VECTORS = {"DELTA": "INT32", "IMPORTANCE": "INT64"}
 UPLOAD_UNIT = 2.0 ** -32
 
 
@@ -39,33 +40,44 @@ def digest(name, *content): return sha256(text("coppice." + name) + b"".join(con
 
 # Numbers: lists of integers, little-endian in bytes
 
-def numbers(data, kind):
-    return list(struct.unpack(f"<{len(data) // WIDTH[kind]}{'i' if kind == 'DELTA' else 'q'}", data))
+def numbers(data, encoding):
+    size = WIDTH[encoding]
+    return [int.from_bytes(data[at:at + size], "little", signed=True) for at in range(0, len(data), size)]
 
 
-def wrapped(value, kind):
-    modulus = 1 << 8 * WIDTH[kind]
+def wrapped(value, encoding):
+    modulus = 1 << 8 * WIDTH[encoding]
     value %= modulus
     return value - modulus if value >= modulus // 2 else value
 
 
-def total(kind, parts): return [wrapped(sum(values), kind) for values in zip(*parts)]
+def total(encoding, parts): return [wrapped(sum(values), encoding) for values in zip(*parts)]
 def floats(values): return struct.pack(f"<{len(values)}f", *values)
 
 
+def single(value): return struct.unpack("<f", floats([value]))[0]
+
+
+def int8(values):
+    values = [single(value) for value in values]
+    scales = [single(max(map(abs, values[at:at + 256])) / 127) for at in range(0, len(values), 256)]
+    codes = [round(single(value / (scales[at // 256] or 1))) for at, value in enumerate(values)]
+    return floats(scales) + struct.pack(f"{len(codes)}b", *codes)
+
+
 def delta_unit(reach, agents):
-    return 2.0 ** math.ceil(math.log2(reach * agents / LIMIT["DELTA"]))
+    return 2.0 ** math.ceil(math.log2(reach * agents / LIMIT["INT32"]))
 
 
-def encode(values, kind, unit, agents):
-    most = LIMIT[kind] // agents
+def encode(values, encoding, unit, agents):
+    most = LIMIT[encoding] // agents
     return [max(-most, min(most, round(value / unit))) for value in values]
 
 
-def unblinded(kind, summed, unit, contributors):
-    if any(abs(value) > LIMIT[kind] for value in summed):
+def unblinded(encoding, summed, unit, contributors):
+    if any(abs(value) > LIMIT[encoding] for value in summed):
         return [0.0] * len(summed)
-    return [value * unit / contributors if kind == "DELTA" else value * UPLOAD_UNIT for value in summed]
+    return [value * unit / contributors if encoding != "INT64" else value * UPLOAD_UNIT for value in summed]
 
 
 # Pads
@@ -103,27 +115,27 @@ def pad(vectors, agent, keeper, encapsulation, kind, values):
         octets(keys["x25519"]), octets(keys["mlKem"]), octets(encapsulation))
     key = hkdf_expand(secret, digest("Pad", octets(context), text(kind), integer(vectors["shard"])))
     stream = Cipher(algorithms.AES(key), modes.CTR(bytes(16))).encryptor()
-    return numbers(stream.update(bytes(values * WIDTH[kind])), kind)
+    return numbers(stream.update(bytes(values * WIDTH[IN_VECTORS[kind]])), IN_VECTORS[kind])
 
 
 def check_vectors(vectors):
     agents = len(vectors["updates"])
     for kind, name in zip(KINDS, ("delta", "upload")):
         unit = delta_unit(vectors["range"], agents) if kind == "DELTA" else UPLOAD_UNIT
-        blinded, unblindings = [], []
+        encoding, blinded, unblindings = IN_VECTORS[kind], [], []
         pads = {}
         for agent, update in vectors["updates"].items():
-            values = encode(update[name], kind, unit, agents)
+            values = encode(update[name], encoding, unit, agents)
             for keeper, encapsulation in update["encapsulations"].items():
                 pads[agent, keeper] = pad(
                     vectors, agent, keeper, bytes.fromhex(encapsulation), kind, len(values))
-            blinded.append(total(kind, [values] + [pads[agent, keeper] for keeper in vectors["keepers"]]))
-            assert blinded[-1] == numbers(bytes.fromhex(update["blinded " + name]), kind), (agent, name)
+            blinded.append(total(encoding, [values] + [pads[agent, keeper] for keeper in vectors["keepers"]]))
+            assert blinded[-1] == numbers(bytes.fromhex(update["blinded " + name]), encoding), (agent, name)
         for keeper, published in vectors["keepers"].items():
-            own = total(kind, [pads[agent, keeper] for agent in vectors["updates"]])
-            unblindings.append([wrapped(-value, kind) for value in own])
-            assert unblindings[-1] == numbers(bytes.fromhex(published["unblinds " + name]), kind), (keeper, name)
-        result = unblinded(kind, total(kind, blinded + unblindings), unit, agents)
+            own = total(encoding, [pads[agent, keeper] for agent in vectors["updates"]])
+            unblindings.append([wrapped(-value, encoding) for value in own])
+            assert unblindings[-1] == numbers(bytes.fromhex(published["unblinds " + name]), encoding), (keeper, name)
+        result = unblinded(encoding, total(encoding, blinded + unblindings), unit, agents)
         assert floats(result).hex() == vectors["aggregated " + name], name
         print(f"{name}: {len(blinded)} blinded updates, {len(unblindings)} unblindings and their sum are right")
 
@@ -292,10 +304,12 @@ def check_aggregate(aggregate, partition, updates, submitted, closed):
         stated = next(s for s in submission["shards"] if s["kind"] == kind and s["shard"] == aggregate["shard"])
         assert update["submission"] == submission_digest(submission)
         assert stated["sha256"] == sha256(update["values"])
-        parts.append(numbers(update["values"], kind))
+        parts.append(numbers(update["values"], update["encoding"]))
     assert len(parts) == len(submitted)
-    result = unblinded(kind, total(kind, parts), closed["unit"], len(closed["contributors"]))
-    assert aggregate["encoding"] != "FLOAT32" or floats(result) == aggregate["values"], (kind, aggregate["shard"])
+    encoding = update["encoding"]
+    result = unblinded(encoding, total(encoding, parts), closed["unit"], len(closed["contributors"]))
+    written = {"FLOAT32": floats, "INT8": int8}.get(aggregate["encoding"])
+    assert not written or written(result) == aggregate["values"], (kind, aggregate["shard"])
 
 
 def main():

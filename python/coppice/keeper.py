@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from coppice.model import Snapshot
 from coppice.noise import cost_of_round
 from coppice.partner import EPOCH, Partner, is_signed, public_bytes, today, voucher_content, write_secret
-from coppice.privacy import UNSIGNED, Numbers, hkdf_expand, hkdf_extract, noise, opened, sensitivity, total
+from coppice.privacy import Numbers, hkdf_expand, hkdf_extract, noise, opened, sensitivity, total, width
 from coppice.records import Record, digest, integer, octets, text
 from coppice.refused import Refused
 from coppice.relay import Log
@@ -138,9 +138,9 @@ class Keeper:
             for update in updates]
 
         def unblind(kind: str, shard: int, part: slice) -> bytes:
-            count = part.stop - part.start
-            pads = [secret.pad(kind, shard, count) for secret in secrets if secret]
-            taken = -total([np.zeros(count, UNSIGNED[kind]), *pads])
+            count, size = part.stop - part.start, width(self.run.definition, kind)
+            pads = [secret.pad(kind, shard, count, size) for secret in secrets if secret]
+            taken = -total([np.zeros(count, f"<u{size}"), *pads])
             if self.run.has_differential_privacy and kind == "DELTA":  # agents send no other kind in such a run
                 taken += self.noise(number, list_digest, shard, count)
             return taken.tobytes()

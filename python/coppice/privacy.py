@@ -3,6 +3,7 @@
 import hmac
 import math
 from collections.abc import Iterable
+from secrets import randbits
 from typing import Any
 
 import numpy as np
@@ -13,35 +14,49 @@ from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.serialization import load_der_public_key
 
-from coppice.records import Floats, Record, digest, integer, octets, text
+from coppice.records import Floats, Record, digest, integer, octets, text, update_encoding
 
 Numbers = npt.NDArray[Any]
 
-UNSIGNED = {"DELTA": "<u4", "IMPORTANCE": "<u8"}
-SIGNED = {"DELTA": "<i4", "IMPORTANCE": "<i8"}
-LIMIT = {"DELTA": 1 << 30, "IMPORTANCE": 1 << 62}
 UPLOAD_UNIT = 2.0**-32
 EXACT_SHARES = 64  # with differential privacy, an agent's numbers stay below 2^24, so a float holds them exactly
 X25519_BYTES = 32  # of an encapsulation
 
 
-def unit(run: Record, kind: str) -> float:
-    """What the number 1 means in a blinded shard."""
+def width(run: Record, kind: str) -> int:
+    """Bytes of a blinded number."""
+    if kind == "IMPORTANCE":
+        return 8
+    return 2 if run["privacy"].get("epsilon") is None and update_encoding(run, kind) == "INT16" else 4
+
+
+def limit(run: Record, kind: str) -> int:
+    """The largest number in a sum."""
+    return 1 << 8 * width(run, kind) - 2
+
+
+def unit(run: Record, kind: str, number: int) -> float:
+    """What the number 1 means in a blinded shard of a round."""
     if kind == "IMPORTANCE":
         return UPLOAD_UNIT
     privacy, agents = run["privacy"], len(run["trustedKeys"])
-    largest = privacy["range"] * agents
+    largest = privacy["range"]
+    if width(run, kind) == 2:
+        for _ in range(number):  # unlike a power, products have the same bits in every language
+            largest *= run["training"]["learningRateDecay"]
+    largest *= agents
     if privacy.get("epsilon") is not None:
         draws = float(run["rounds"]) * len(privacy["keepers"])
         room = 40 * run["training"]["learningRate"] * math.sqrt(draws) / privacy["epsilon"]
         largest = privacy["range"] * max(agents, EXACT_SHARES) + room
-    fraction, exponent = math.frexp(largest / LIMIT[kind])  # a logarithm could round to the wrong power
+    fraction, exponent = math.frexp(largest / limit(run, kind))  # a logarithm could round to the wrong power
     return math.ldexp(1, exponent - (fraction == 0.5))
 
 
 def sensitivity(run: Record, number: int) -> float:
     """The longest vector that a record may add to the sum of a round with differential privacy, in units."""
-    return float(run["training"]["learningRate"] * run["training"]["learningRateDecay"]**number) / unit(run, "DELTA")
+    rate = float(run["training"]["learningRate"] * run["training"]["learningRateDecay"]**number)
+    return rate / unit(run, "DELTA", number)
 
 
 def noise(secret: bytes, shard: int, count: int, deviation: float) -> Numbers:
@@ -82,10 +97,11 @@ class PadSecret:
             "PadSecret", octets(definition), integer(number), text(agent), text(keeper), octets(keys["x25519"]),
             octets(keys["mlKem"]), octets(encapsulation))
 
-    def pad(self, kind: str, shard: int, count: int) -> Numbers:
+    def pad(self, kind: str, shard: int, count: int, size: int) -> Numbers:
+        """So many unsigned numbers of this size in bytes."""
         key = hkdf_expand(self.secret, digest("Pad", octets(self.context), text(kind), integer(shard)))
         stream = Cipher(algorithms.AES(key), modes.CTR(bytes(16))).encryptor()
-        return np.frombuffer(stream.update(bytes(count * np.dtype(UNSIGNED[kind]).itemsize)), UNSIGNED[kind])
+        return np.frombuffer(stream.update(bytes(count * size)), f"<u{size}")
 
 
 class Blinder:
@@ -93,6 +109,8 @@ class Blinder:
 
     def __init__(self, run: Record, definition: bytes, number: int, agent: str, keepers: dict[str, Record]) -> None:
         self.run = run
+        self.number = number
+        self.seed = randbits(128)  # lives as long as the pads, so that no pad hides two roundings of a shard
         self.secrets = []
         self.encapsulations = []
         for keeper in run["privacy"]["keepers"]:
@@ -109,15 +127,24 @@ class Blinder:
 
     def blind(self, kind: str, shard: int, values: Floats) -> bytes:
         """The bytes of a shard."""
-        return blinded(self.run, self.secrets, kind, shard, values)
+        numbers = whole_numbers(self.run, kind, self.number, values, self.seed + shard)
+        return blinded(self.secrets, kind, shard, numbers)
 
 
-def blinded(run: Record, secrets: list[PadSecret], kind: str, shard: int, values: Floats) -> bytes:
+def whole_numbers(run: Record, kind: str, number: int, values: Floats, seed: int) -> Numbers:
+    """Clipped multiples of the unit. In 16 bits rounding is stochastic, so that small values count on average."""
+    size, largest = width(run, kind), limit(run, kind)
+    units = values.astype(np.float64) / unit(run, kind, number)
+    rounded = np.floor(units + np.random.default_rng(seed).random(len(units))) if size == 2 else np.rint(units)
+    most = largest // len(run["trustedKeys"])
+    numbers: Numbers = rounded.clip(-largest, largest).astype(np.int64).clip(-most, most).astype(f"<i{size}")
+    return numbers
+
+
+def blinded(secrets: list[PadSecret], kind: str, shard: int, numbers: Numbers) -> bytes:
     """Whole numbers plus all pads."""
-    most = LIMIT[kind] // len(run["trustedKeys"])
-    numbers = np.rint(values.astype(np.float64) / unit(run, kind)).clip(-LIMIT[kind], LIMIT[kind])
-    whole = numbers.astype(np.int64).clip(-most, most).astype(SIGNED[kind]).view(UNSIGNED[kind])
-    return total([whole, *(secret.pad(kind, shard, len(values)) for secret in secrets)]).tobytes()
+    pads = (secret.pad(kind, shard, len(numbers), numbers.itemsize) for secret in secrets)
+    return total([numbers.view(f"<u{numbers.itemsize}"), *pads]).tobytes()
 
 
 def total(summands: Iterable[Numbers]) -> Numbers:

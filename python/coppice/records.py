@@ -18,6 +18,9 @@ Flags = npt.NDArray[np.bool_]
 Arrays = list[npt.NDArray[Any]]
 
 HEADER_BYTES = 5  # a zero byte, and the id of the schema
+LARGEST_CODE = {"INT8": 127, "INT4": 7}
+GROUP = 256  # quantised values that share a scale
+WIDEST_INT16_SUM = 512  # in learning rates; so no operator can make the unit of blinded values coarse
 
 # A digest covers the fields in the order of the schema, except in these records.
 ORDER = {
@@ -184,14 +187,46 @@ class Schema:
 # ---- Tensors
 
 
+def update_encoding(run: Record, kind: str) -> str:
+    """The encoding of a definition's updates, for the kind DELTA or IMPORTANCE."""
+    bits = run["encoding"].get("bits")
+    if kind != "DELTA" or not bits:
+        return str(run["encoding"][kind.lower()])
+    if not run["privacy"]:
+        return f"INT{bits}"
+    rates = run["privacy"]["range"] / run["training"]["learningRate"]
+    return "INT16" if rates * len(run["trustedKeys"]) <= WIDEST_INT16_SUM else "INT32"
+
+
+def quantised(values: Floats, encoding: str) -> bytes:
+    """A scale for each group of finite values, then the nearest multiples of it."""
+    most = LARGEST_CODE[encoding]
+    scales = np.maximum.reduceat(np.abs(values), np.arange(0, len(values), GROUP)) / np.float32(most)
+    divisors = np.where(scales == 0, np.float32(1), scales).repeat(GROUP)[:len(values)]
+    codes = np.rint(values / divisors).clip(-most, most).astype(np.int8)
+    if encoding == "INT4":
+        codes = np.pad(codes, (0, len(codes) % 2))
+        codes = codes[::2] & 15 | codes[1::2] << 4
+    return bytes(scales.astype("<f4").tobytes() + codes.tobytes())
+
+
 def encode_values(values: Floats, encoding: str) -> bytes:
+    if encoding in LARGEST_CODE:
+        return quantised(values.astype(np.float32), encoding)
     if encoding == "FLOAT32":
         return values.astype("<f4").tobytes()
     bits = values.astype("<f4").view("<u4").astype(np.uint64)
     return ((bits + 0x7FFF + (bits >> 16 & 1)) >> 16).astype("<u2").tobytes()  # to nearest, ties to even
 
 
-def decode_values(data: bytes, encoding: str) -> Floats:
+def decode_values(data: bytes, encoding: str, count: int) -> Floats:
+    if encoding in LARGEST_CODE:
+        scales = np.frombuffer(data, "<f4", math.ceil(count / GROUP))
+        codes = np.frombuffer(data, np.int8, offset=scales.nbytes)
+        if encoding == "INT4":
+            codes = np.stack([codes << 4 >> 4, codes >> 4], axis=1).ravel()
+        values: Floats = codes[:count] * scales.repeat(GROUP)[:count]
+        return values
     if encoding == "FLOAT32":
         return np.frombuffer(data, "<f4")
     return (np.frombuffer(data, "<u2").astype("<u4") << 16).view("<f4")
@@ -199,4 +234,5 @@ def decode_values(data: bytes, encoding: str) -> Floats:
 
 def joined(shards: list[Record]) -> Floats:
     """The vector that was cut into these shards."""
-    return np.concatenate([decode_values(shard["values"], shard.get("encoding", "FLOAT32")) for shard in shards])
+    return np.concatenate([
+        decode_values(shard["values"], shard.get("encoding", "FLOAT32"), shard["valueCount"]) for shard in shards])

@@ -87,6 +87,9 @@ def unsupported(run: Record) -> Iterator[str]:
         yield "agents upload only a part of the importance; define it without encoding.importance-share"
     if not run["privacy"] and not encodings <= {"FLOAT32", "BFLOAT16"}:
         yield "this package knows only the encodings float32 and bfloat16"
+    bits, privacy = run["encoding"].get("bits", 0), run["privacy"]
+    if bits not in ((0, 4, 8) if not privacy else (0, 8) if privacy.get("epsilon") is None else (0,)):
+        yield f"encoding.bits is {bits}, which this package does not have for such a run"
 
 
 def noise_faults(definition: Record) -> Iterator[str]:

@@ -23,6 +23,7 @@ KNOWN_SETTINGS = frozenset(f"{record}.{field}" for record, fields in {
     "CostCoefficients": "fleetQuantile",
     "TrustedKey": "partner voucher vouchedUntil",
     "Privacy": "epsilon",
+    "Encodings": "bits",
     "ModelDefinition": "onnx from builtIn",
     "TensorDefinition": "pruned",
     "DataDefinition": "label shares columns ignored leftOut pictureSize pictureColours pictureFit targetMean"

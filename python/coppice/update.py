@@ -6,7 +6,7 @@ from collections.abc import Callable
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from coppice.partner import is_signed
-from coppice.records import Record
+from coppice.records import Record, update_encoding
 from coppice.relay import Log
 from coppice.run import Run
 
@@ -22,7 +22,6 @@ def submit(
     The statement says who sends it for which round. This adds the shards. The lengths are those of the delta and of
     what the next mask decision needs.
     """
-    encodings = {"DELTA": run.definition["encoding"]["delta"], "IMPORTANCE": run.definition["encoding"]["importance"]}
     size = run.definition["shardValues"]
     shards = []
     for kind, length in lengths.items():
@@ -31,7 +30,7 @@ def submit(
             shards.append({
                 "kind": kind,
                 "shard": index,
-                "encoding": encodings[kind],
+                "encoding": update_encoding(run.definition, kind),
                 "valueCount": part.stop - part.start,
                 "values": encode(kind, index, part),
             })

@@ -10,8 +10,8 @@ from coppice.labels import TestsOwnData, check_labels
 from coppice.model import Snapshot, run_tensors
 from coppice.noise import Budget
 from coppice.partner import Partner
-from coppice.privacy import Blinder, sensitivity, unit
-from coppice.records import Floats, Record, encode_values
+from coppice.privacy import Blinder, limit, sensitivity, unit, width
+from coppice.records import Floats, Record, encode_values, update_encoding
 from coppice.refused import Refused
 from coppice.relay import ROUND_CLOSED, Log, RelayError
 from coppice.run import Run
@@ -111,15 +111,14 @@ class LocalWork:
             if self.run.has_differential_privacy:
                 Budget(self.partner.directory).spend(self.run, asked.keepers, number)
                 vectors["DELTA"] = self._within_range(number, vectors["DELTA"])
-            self._warn_of_clipping(number, vectors["DELTA"])
+            self._warn_of_range(number, vectors["DELTA"])
         else:  # in a private run, these would tell something about the data
             statement |= {"trainLoss": trained.loss or 0.0, "trainSeconds": seconds}
-        encoding = self.run.definition["encoding"]
 
         def encode(kind: str, shard: int, part: slice) -> bytes:
             values = vectors[kind][part]
             return blinder.blind(kind, shard, values) if self.run.is_private else encode_values(
-                values, encoding["delta" if kind == "DELTA" else "importance"])
+                values, update_encoding(self.run.definition, kind))
 
         lengths = {kind: len(vector) for kind, vector in vectors.items()}
         try:
@@ -146,14 +145,22 @@ class LocalWork:
 
     def _within_range(self, number: int, numbers: Floats) -> Floats:
         """The values of whole numbers. Within the range, a float holds them exactly."""
-        one = unit(self.run.definition, "DELTA")
-        self._warn_of_clipping(number, numbers * np.float32(one))
+        one = unit(self.run.definition, "DELTA", number)
+        self._warn_of_range(number, numbers * np.float32(one))
         most = np.float32(self.run.definition["privacy"]["range"] // one)
         values: Floats = np.clip(numbers, -most, most) * np.float32(one)
         return values
 
-    def _warn_of_clipping(self, number: int, delta: Floats) -> None:
-        most = self.run.definition["privacy"]["range"]
+    def _warn_of_range(self, number: int, delta: Floats) -> None:
+        run = self.run.definition
+        most = run["privacy"]["range"]
+        if width(run, "DELTA") == 2:
+            one = unit(run, "DELTA", number)
+            most = limit(run, "DELTA") // len(run["trustedKeys"]) * one
+            if 0 < np.abs(delta).max() < one:  # a client's own optimiser may ignore the run's learning rate
+                print(
+                    f"Round {number + 1}: your changes are smaller than their rounding, {one:g}; ask the operator for"
+                    " a run with encoding.bits=0.", flush=True)
         clipped = int((np.abs(delta) > most).sum())
         if clipped:
             print(

@@ -44,7 +44,7 @@ def test_agrees_with_reference_values(rounds: int, deviation: float, delta: floa
 
 def test_unit_and_deviation_are_those_of_java() -> None:
     definition = run().definition
-    assert unit(definition, "DELTA") == 2.0**-17
+    assert unit(definition, "DELTA", 0) == 2.0**-17
     assert sensitivity(definition, 0) / math.sqrt(cost_of_round(definition)) == pytest.approx(55_630.4, abs=0.1)
 
 

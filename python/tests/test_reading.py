@@ -45,7 +45,7 @@ class Written:
         def shard(number: int, value: float) -> Record:
             return {
                 "round": number, "maskVersion": 0, "shard": 0, "shards": 1, "digest": b"",
-                "values": np.float32(value).tobytes()}
+                "valueCount": 1, "values": np.float32(value).tobytes()}
 
         yield from {
             "models": [shard(0, 5)],

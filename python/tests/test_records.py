@@ -7,6 +7,7 @@ from pathlib import Path
 
 import fastavro
 import numpy as np
+import pytest
 from conftest import read_schema
 
 from coppice.records import Schema, decode_values, encode_values, integer, real
@@ -38,10 +39,19 @@ def test_digest_of_an_event_is_that_of_the_documentation() -> None:
     assert found.hex() == "8bca60147ce06aabf373ffcbfef9a18268708e6e4026f19cf86ec13fddad3590"
 
 
+@pytest.mark.parametrize(("encoding", "values", "written", "read"), [
+    ("INT8", [-63.5, 1.25, 0.8], "0000003f810202", [-63.5, 1, 1]),
+    ("INT4", [-3.5, 1.25, -0.8], "0000003f290e", [-3.5, 1, -1]),
+    ("INT4", [0] * 256 + [7], "000000000000803f" + "00" * 128 + "07", [0] * 256 + [7])])
+def test_quantised_bytes_are_those_of_java(encoding: str, values: list[float], written: str, read: list[float]) -> None:
+    assert encode_values(np.array(values, np.float32), encoding).hex() == written
+    assert decode_values(bytes.fromhex(written), encoding, len(values)).tolist() == read
+
+
 def test_values_survive_their_encodings() -> None:
     values = np.array([0, 1, -2.5, 3e38, 1.00390625, 1.01171875], np.float32)
-    assert np.array_equal(decode_values(encode_values(values, "FLOAT32"), "FLOAT32"), values)
-    halves = decode_values(encode_values(values, "BFLOAT16"), "BFLOAT16")
+    assert np.array_equal(decode_values(encode_values(values, "FLOAT32"), "FLOAT32", len(values)), values)
+    halves = decode_values(encode_values(values, "BFLOAT16"), "BFLOAT16", len(values))
     assert np.array_equal(halves[[0, 1, 2, 4, 5]], np.array([0, 1, -2.5, 1, 1.015625], np.float32))
 
 

@@ -13,6 +13,7 @@ import io.coppice.run.Fault;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.Values;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EvaluationRecords;
@@ -24,6 +25,7 @@ import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import io.coppice.run.privacy.Blinder;
+import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Digests;
@@ -41,6 +43,7 @@ import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunFinished;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.service.Supervised;
@@ -557,6 +560,17 @@ public final class EdgeAgent extends Supervised.Work {
     UpdateEncoder encoder = new UpdateEncoder(run, identity.agentId(), basis, key);
     if (!run.isPrivate()) {
       return encoder.open(update);
+    }
+    if (update.values() instanceof Values.Mean mean) {
+      long clipped =
+          FixedPoint.of(run, update.round(), ShardKind.DELTA).clipped(run, mean.floats());
+      if (clipped > 0) { // only for the owner: it depends on the data
+        LOG.warn(
+            "Round {}: {} of {} changes were clipped; a larger privacy.range avoids that.",
+            update.round(),
+            clipped,
+            mean.size());
+      }
     }
     return encoder.blinded(
         update,

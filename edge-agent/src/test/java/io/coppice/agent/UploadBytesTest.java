@@ -68,6 +68,8 @@ class UploadBytesTest {
     Upload bfloat16 =
         upload("conv2", 62, TensorEncoding.BFLOAT16, TensorEncoding.BFLOAT16, null, false);
     assertThat(bfloat16.share()).isBetween(0.05, 0.052);
+    Upload int8 = upload("conv2", 62, TensorEncoding.INT8, TensorEncoding.BFLOAT16, null, false);
+    assertThat(int8.share()).isBetween(0.025, 0.027);
   }
 
   @Test
@@ -166,7 +168,7 @@ class UploadBytesTest {
             .setArchitecture(new Architecture(network, List.of(1, 28, 28), classes))
             .setShardValues(65_536)
             .setCost(new CostCoefficients("test", 1.0, 1.0, Collections.nCopies(layers, 1.0), null))
-            .setEncoding(new Encodings(delta, importance, TensorEncoding.FLOAT32));
+            .setEncoding(new Encodings(delta, importance, TensorEncoding.FLOAT32, 0));
     run.getPruning().setImportanceShare(share);
     return run.build();
   }

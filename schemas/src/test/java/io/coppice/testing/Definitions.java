@@ -57,7 +57,8 @@ public final class Definitions {
         .setEvaluation(new Evaluation(2, EvaluationMode.CENTRAL, 0))
         .setCost(new CostCoefficients("test", 1.0, 2.0, List.of(3.0, 4.0, 5.0), null))
         .setEncoding(
-            new Encodings(TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32))
+            new Encodings(
+                TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, 0))
         .setShardValues(4_000)
         .setCheckpointEvery(5);
   }

@@ -1,9 +1,9 @@
 package io.coppice.aggregator.shards;
 
-import io.coppice.aggregator.state.Reference;
 import io.coppice.run.ledger.ShardSum;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -16,25 +16,21 @@ import java.util.Set;
  */
 final class Accumulator {
 
-  private final Reference like;
+  private final TensorEncoding encoding;
   private final ShardSum sum;
   private final List<Long> offsets = new ArrayList<>();
   private final Set<String> agents = new HashSet<>();
 
   /** A sum of records like this one. */
-  Accumulator(Summand first) {
-    this.like = first.reference();
-    this.sum =
-        like.getExact()
-            ? ShardSum.exact(like.getValueCount())
-            : ShardSum.of(first.shard().kind(), like.getValueCount(), like.getBlinded());
+  Accumulator(Summand first, TensorEncoding encoding) {
+    this.encoding = encoding;
+    this.sum = ShardSum.of(first.shard().kind(), first.reference().getValueCount(), encoding);
   }
 
   /** Whether a summand fits the others, and is the first of its sender. */
-  boolean takes(Summand summand) {
+  boolean takes(Summand summand, TensorEncoding other) {
     return sum.size() == summand.reference().getValueCount()
-        && like.getExact() == summand.reference().getExact()
-        && like.getBlinded() == summand.reference().getBlinded()
+        && encoding == other
         && !agents.contains(summand.reference().getAgentId());
   }
 

@@ -4,6 +4,7 @@ import io.coppice.aggregator.state.Reference;
 import io.coppice.run.ledger.PartitionShards;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
@@ -14,6 +15,7 @@ final class Attempt {
 
   private final Reference claims;
   private final NavigableMap<ShardId, Summand> summands = new TreeMap<>();
+  private int int16Shards;
 
   /**
    * @param claims what the first shard says about the update
@@ -36,8 +38,13 @@ final class Attempt {
     return summands.containsKey(shard);
   }
 
-  void add(Summand summand) {
+  void add(Summand summand, TensorEncoding encoding) {
     summands.put(summand.shard(), summand);
+    int16Shards += encoding == TensorEncoding.INT16 ? 1 : 0;
+  }
+
+  int int16Shards() {
+    return int16Shards;
   }
 
   Optional<Summand> summand(ShardId shard) {

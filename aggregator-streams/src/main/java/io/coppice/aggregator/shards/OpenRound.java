@@ -56,11 +56,11 @@ final class OpenRound {
       if (count > room) {
         return;
       }
-      accumulator = new Accumulator(summand);
+      accumulator = new Accumulator(summand, data.encoding());
       accumulators.put(summand.shard(), accumulator);
       values += count;
     }
-    if (accumulator.takes(summand)) {
+    if (accumulator.takes(summand, data.encoding())) {
       accumulator.add(summand, data, 1);
     }
   }

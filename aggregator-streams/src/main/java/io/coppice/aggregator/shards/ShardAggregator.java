@@ -10,6 +10,7 @@ import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.state.Reference;
 import io.coppice.run.Fault;
+import io.coppice.run.LogTensors;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.ledger.Outliers;
@@ -202,7 +203,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     boolean repeated = attempt.has(summand.shard());
     if (!repeated) {
       references.put(summand);
-      attempt.add(summand);
+      attempt.add(summand, shard.getEncoding());
       round.accumulate(summand, values, room - valuesOnHeap());
       meters.taken(shard.getRunId(), message.value().length);
       meters.onHeap(openRounds.size(), valuesOnHeap());
@@ -280,7 +281,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             fault.map(Fault::detail).orElse(""),
             ShardValues.isBlinded(shard.getEncoding()),
             complete.map(Attempt::squares).orElse(0.0),
-            ShardValues.isExact(shard));
+            ShardValues.isExact(shard),
+            complete.map(Attempt::int16Shards).orElse(0));
     context.forward(
         new Record<>(shard.getRunId().getBytes(UTF_8), checked, message.timestamp()), CHECKS);
   }
@@ -421,7 +423,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
           Cause.CLOSE,
           again,
           s ->
-              sums.computeIfAbsent(s.shard(), shard -> new Accumulator(s))
+              sums.computeIfAbsent(s.shard(), shard -> new Accumulator(s, values.encoding()))
                   .add(
                       s,
                       values,
@@ -448,7 +450,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
             shard.kind() == ShardKind.DELTA
                 ? closed.getDeltaShards()
                 : closed.getImportanceShards(),
-            closed.getEncoding(),
+            LogTensors.aggregateEncoding(closed.getEncoding(), shard.kind()),
             sum.size(),
             sum.result(closed),
             totalWeight,
@@ -488,17 +490,14 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
     if (known.isEmpty()) {
       return;
     }
-    for (Summand summand : known.values()) {
-      openRounds
-          .computeIfAbsent(summand.round(), id -> new OpenRound())
-          .attempt(summand)
-          .add(summand);
-    }
     reread(
         Cause.REBUILD,
         known,
-        summand ->
-            openRounds.get(summand.round()).accumulate(summand, values, room - valuesOnHeap()));
+        summand -> {
+          OpenRound round = openRounds.computeIfAbsent(summand.round(), id -> new OpenRound());
+          round.attempt(summand).add(summand, values.encoding());
+          round.accumulate(summand, values, room - valuesOnHeap());
+        });
     meters.onHeap(openRounds.size(), valuesOnHeap());
     log.info(
         "{}: rebuilt the sums of {} open rounds from {} records",

@@ -132,8 +132,11 @@ public final class ShardChecks {
   }
 
   private static Optional<Fault> encoded(UpdateShard shard) {
-    if (shard.getKind() == ShardKind.IMPORTANCE && shard.getEncoding() == TensorEncoding.INT32) {
-      return fault(RejectReason.MALFORMED, "Blinded importance is in INT64, not INT32.");
+    if (shard.getKind() == ShardKind.IMPORTANCE
+        && ShardValues.isBlinded(shard.getEncoding())
+        && shard.getEncoding() != TensorEncoding.INT64) {
+      return fault(
+          RejectReason.MALFORMED, "Blinded importance is in INT64, not %s.", shard.getEncoding());
     }
     int count = shard.getValueCount();
     Encoding encoding = LogTensors.encoding(shard.getEncoding());

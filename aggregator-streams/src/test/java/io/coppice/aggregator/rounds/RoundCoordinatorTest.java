@@ -577,7 +577,8 @@ class RoundCoordinatorTest {
             fault == null ? "" : "It is so.",
             false,
             0.0,
-            false));
+            false,
+            0));
   }
 
   private <T extends SpecificRecord> void send(Topic topic, RecordSerde<T> serde, T record) {

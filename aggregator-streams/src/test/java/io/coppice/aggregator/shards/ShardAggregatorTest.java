@@ -10,6 +10,7 @@ import io.coppice.aggregator.MockTask;
 import io.coppice.aggregator.RecordedUpdates;
 import io.coppice.aggregator.TestUpdate;
 import io.coppice.aggregator.observe.Telemetry;
+import io.coppice.run.LogTensors;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.AggregateShard;
@@ -235,6 +236,24 @@ class ShardAggregatorTest {
     restart(ShardAggregator.DEFAULT_ROOM);
     send(update.shards.get(4));
     assertThat(task.forwarded(UpdateChecked.class).getFirst().getShards()).hasSize(2);
+  }
+
+  @Test
+  void reportsNumbersOfMixedWidthsWithoutAddingThem() {
+    TestUpdate mixed = update("a", 0, 20, values(1));
+    send(blinded(mixed.shards.get(1), TensorEncoding.INT16));
+    send(blinded(update("b", 0, 20, values(2)).shards.get(1), TensorEncoding.INT32));
+    restart(ShardAggregator.DEFAULT_ROOM);
+    send(blinded(mixed.shards.get(4), TensorEncoding.INT32));
+    assertThat(task.forwarded(UpdateChecked.class).getFirst().getInt16Shards()).isOne();
+  }
+
+  private static UpdateShard blinded(UpdateShard shard, TensorEncoding encoding) {
+    int count = shard.getValueCount();
+    return UpdateShard.newBuilder(shard)
+        .setEncoding(encoding)
+        .setValues(LogTensors.encoding(encoding).encode(new float[count], 0, count))
+        .build();
   }
 
   @Test

@@ -71,9 +71,8 @@ final class PartitionVerifier implements AutoCloseable {
       this.record = record;
       this.aggregate = aggregate;
       this.sum =
-          run.hasExactSums()
-              ? ShardSum.exact(aggregate.getValueCount())
-              : ShardSum.of(aggregate.getKind(), aggregate.getValueCount(), run.isPrivate());
+          ShardSum.of(
+              aggregate.getKind(), aggregate.getValueCount(), run.encoding(aggregate.getKind()));
     }
   }
 
@@ -225,7 +224,7 @@ final class PartitionVerifier implements AutoCloseable {
     }
     Violation.throwIf(
         record, ModelRules.aggregate(run, round.closed(), round.values(kind), aggregate));
-    if (aggregate.getEncoding() != round.closed().getEncoding()) {
+    if (aggregate.getEncoding() != run.aggregateEncoding(kind)) {
       throw Violation.at(record, "encoding", "The round has another encoding.");
     }
     long last = -1;
@@ -361,8 +360,8 @@ final class PartitionVerifier implements AutoCloseable {
       throw Violation.at(
           recomputed.record,
           "values",
-          "Value %d is not the sum of the contributions.",
-          differs / LogTensors.encoding(aggregate.getEncoding()).bytesPerValue());
+          "The values are not the sum of the contributions, from byte %d on.",
+          differs);
     }
   }
 

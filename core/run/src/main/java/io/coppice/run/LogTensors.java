@@ -7,6 +7,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.schemas.LayerMask;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -24,9 +25,23 @@ public final class LogTensors {
       case BFLOAT16 -> Encoding.BFLOAT16;
       case UFLOAT8 -> Encoding.UFLOAT8;
       case SPARSE_UFLOAT8 -> Encoding.SPARSE_UFLOAT8;
+      case INT4 -> Encoding.INT4;
+      case INT8 -> Encoding.INT8;
+      case INT16 -> Encoding.INT16;
       case INT32 -> Encoding.INT32;
       case INT64 -> Encoding.INT64;
     };
+  }
+
+  /**
+   * The encoding of an aggregate. Importance spans many orders of magnitude, so it is never
+   * quantised.
+   *
+   * @param ofRound what {@code RoundClosed} names
+   */
+  public static TensorEncoding aggregateEncoding(TensorEncoding ofRound, ShardKind kind) {
+    boolean isQuantised = ofRound == TensorEncoding.INT8 || ofRound == TensorEncoding.INT4;
+    return isQuantised && kind != ShardKind.DELTA ? TensorEncoding.FLOAT32 : ofRound;
   }
 
   /** A mask for a record: one entry per prunable layer, in layout order. */

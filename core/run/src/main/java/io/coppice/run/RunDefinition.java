@@ -73,6 +73,12 @@ public record RunDefinition(
   /** What a record has beside its mask or values, at most. */
   private static final long ENVELOPE_BYTES = 64 << 10;
 
+  /**
+   * The largest blinded sum in 16 bits, in learning rates: 32 agents with the usual range. So no
+   * operator can make the unit so coarse that only the values of unusual people remain.
+   */
+  private static final double WIDEST_INT16_SUM = 512;
+
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
 
@@ -333,9 +339,30 @@ public record RunDefinition(
 
   /** The encoding of updates. */
   public TensorEncoding encoding(ShardKind kind) {
-    return kind == ShardKind.DELTA
-        ? definition.getEncoding().getDelta()
-        : definition.getEncoding().getImportance();
+    if (kind != ShardKind.DELTA) {
+      return definition.getEncoding().getImportance();
+    }
+    if (definition.getEncoding().getBits() == 0) {
+      return definition.getEncoding().getDelta();
+    }
+    if (!isPrivate()) {
+      return aggregateEncoding(kind);
+    }
+    double rates = definition.getPrivacy().getRange() / definition.getTraining().getLearningRate();
+    return rates * definition.getTrustedKeys().size() <= WIDEST_INT16_SUM
+        ? TensorEncoding.INT16
+        : TensorEncoding.INT32;
+  }
+
+  /** The encoding of aggregates. */
+  public TensorEncoding aggregateEncoding(ShardKind kind) {
+    TensorEncoding ofRounds =
+        switch (definition.getEncoding().getBits()) {
+          case 4 -> TensorEncoding.INT4;
+          case 8 -> TensorEncoding.INT8;
+          default -> definition.getEncoding().getAggregate();
+        };
+    return LogTensors.aggregateEncoding(ofRounds, kind);
   }
 
   public Shards shards() {
@@ -476,9 +503,9 @@ public record RunDefinition(
    * in an update and to receive it in the aggregate.
    */
   public CostModel cost(String name, CostProfile profile) {
-    int bytes =
-        LogTensors.encoding(definition.getEncoding().getDelta()).bytesPerValue()
-            + LogTensors.encoding(definition.getEncoding().getAggregate()).bytesPerValue();
+    double bytes =
+        LogTensors.encoding(encoding(ShardKind.DELTA)).bytesPerValue()
+            + LogTensors.encoding(aggregateEncoding(ShardKind.DELTA)).bytesPerValue();
     return new CostModel(
         name,
         profile.getFixedSeconds(),

@@ -277,7 +277,7 @@ class AlgorithmContractTest {
           return shard;
         });
     assertThat(forged.verify().violation().orElseThrow())
-        .hasMessageContaining("Value 0 is not the sum of the contributions");
+        .hasMessageContaining("not the sum of the contributions, from byte 0 on");
   }
 
   /** Exact sums are equal. Training draws secret batches, so it only moves the same way. */

@@ -70,10 +70,7 @@ public final class HandmadeUpdate {
   }
 
   private void zeros(UpdateShard.Builder shard, ShardKind kind, int count, int values) {
-    TensorEncoding encoding =
-        kind == ShardKind.DELTA
-            ? run.definition().getEncoding().getDelta()
-            : run.definition().getEncoding().getImportance();
+    TensorEncoding encoding = run.encoding(kind);
     for (int s = 0; s < count; s++) {
       int length = run.shards().length(values, s);
       shards.add(

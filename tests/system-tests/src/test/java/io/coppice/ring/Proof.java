@@ -215,28 +215,32 @@ final class Proof {
     assertThat(aggregate.getDigest()).isEqualTo(ContentDigest.of(aggregate));
   }
 
-  private static void add(UpdateShard update, long[] sum) {
+  private void add(UpdateShard update, long[] sum) {
     boolean delta = update.getKind() == ShardKind.DELTA;
-    assertThat(update.getEncoding()).isEqualTo(delta ? TensorEncoding.INT32 : TensorEncoding.INT64);
+    assertThat(update.getEncoding()).isEqualTo(run.encoding(update.getKind()));
     ByteBuffer values = update.getValues().duplicate().order(ByteOrder.LITTLE_ENDIAN);
     for (int i = 0; i < sum.length; i++) {
-      sum[i] += delta ? values.getInt() : values.getLong();
+      sum[i] += !delta ? values.getLong() : hasShorts() ? values.getShort() : values.getInt();
     }
     assertThat(values.hasRemaining()).isFalse();
   }
 
-  /** Takes the sums modulo 2^32 or 2^64. All are in range, unless a test spoils an update. */
-  private static float[] unblinded(long[] numbers, boolean delta, RoundClosed round) {
+  private boolean hasShorts() {
+    return run.encoding(ShardKind.DELTA) == TensorEncoding.INT16;
+  }
+
+  /** Takes the sums modulo 2^16, 2^32 or 2^64. All are in range, unless a test spoils an update. */
+  private float[] unblinded(long[] numbers, boolean delta, RoundClosed round) {
     double unit = delta ? round.getUnit() : Math.pow(2, -32);
     int divisor = delta ? round.getContributors().size() : 1;
     float[] result = new float[numbers.length];
     long largest = 0;
     for (int i = 0; i < result.length; i++) {
-      long number = delta ? (int) numbers[i] : numbers[i];
+      long number = !delta ? numbers[i] : hasShorts() ? (short) numbers[i] : (int) numbers[i];
       largest = Math.max(largest, Math.abs(number));
       result[i] = (float) (number * unit / divisor);
     }
-    assertThat(largest).isLessThanOrEqualTo(delta ? 1L << 30 : 1L << 62);
+    assertThat(largest).isLessThanOrEqualTo(1L << (!delta ? 62 : hasShorts() ? 14 : 30));
     return result;
   }
 

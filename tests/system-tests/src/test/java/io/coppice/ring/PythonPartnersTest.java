@@ -109,7 +109,12 @@ class PythonPartnersTest {
     }
     Process victim = clinic(3, Map.of("HELD_ROUND", "2"));
     RunDefinition run =
-        define("tumours", "operator/tumours.npz", "rounds=5", "pruning.reconfigure-every=2");
+        define(
+            "tumours",
+            "operator/tumours.npz",
+            "rounds=5",
+            "encoding.bits=8",
+            "pruning.reconfigure-every=2");
     Process evaluator = evaluate();
     ring.await("a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
     ring.await("round 0 is evaluated", () -> output("operator").contains("Round 1 of 5: "));

@@ -24,6 +24,7 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunFinished;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateShard;
@@ -272,7 +273,7 @@ class RewrittenPastTest {
         shard.getContributions().stream()
             .filter(part -> weights.containsKey(part.getAgentId()))
             .toList());
-    ShardSum sum = ShardSum.of(shard.getKind(), shard.getValueCount(), false);
+    ShardSum sum = ShardSum.of(shard.getKind(), shard.getValueCount(), TensorEncoding.FLOAT32);
     for (Contribution part : shard.getContributions()) {
       LogRecord update =
           log.all(Topic.UPDATES).stream()

@@ -83,7 +83,8 @@ final class TestRuns {
         .setArchitecture(new io.coppice.schemas.Architecture(network, List.of(1, 28, 28), 10))
         .setCost(cost(cost))
         .setEncoding(
-            new Encodings(TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32));
+            new Encodings(
+                TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, TensorEncoding.FLOAT32, 0));
   }
 
   private static CostCoefficients cost(CostModel cost) {

@@ -33,7 +33,7 @@ record TensorFigures(int count, float min, float max, double norm, int nonZero) 
     int count =
         field(record, "valueCount") instanceof Integer named
             ? named
-            : tensor.remaining() / encoding.bytesPerValue();
+            : (int) (tensor.remaining() / encoding.bytesPerValue());
     if (encoding.fault(tensor, count).isPresent()) {
       return Optional.empty();
     }

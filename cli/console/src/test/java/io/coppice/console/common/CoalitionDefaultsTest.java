@@ -6,6 +6,7 @@ import io.coppice.run.draft.RunDraft;
 import io.coppice.schemas.TrainingRun;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -14,12 +15,14 @@ class CoalitionDefaultsTest {
   @ParameterizedTest
   @CsvSource({
     "model.network=logistic, 1",
-    "model.network=lenet5, 2",
-    "model.network=conv2, 60",
+    "encoding.bits=0, 2",
+    "model.network=conv2, 55",
+    "model.network=conv2 encoding.bits=0, 60",
     "agents.deadline=1m, 1"
   })
-  void deadlineSuitsAThinLinkUnlessItWasChosen(String setting, int minutes) {
-    RunDraft draft = new RunDraft().open().set("pruning.policy=none").set(setting);
+  void deadlineSuitsAThinLinkUnlessItWasChosen(String settings, int minutes) {
+    RunDraft draft = new RunDraft().open().set("pruning.policy=none");
+    Stream.of(settings.split(" ")).forEach(draft::set);
     TrainingRun run = draft.complete().setRunId("thin").setCreatedAt(Instant.EPOCH).build();
     CoalitionDefaults.fitDeadline(draft, run);
     assertThat(Duration.ofMillis(run.getParticipation().getDeadlineMillis())).hasMinutes(minutes);

@@ -5,8 +5,7 @@ import static io.coppice.learning.Preconditions.unless;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
-import io.coppice.schemas.Encodings;
-import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,16 +55,17 @@ public final class DiskSpace {
     double uploads = IntStream.rangeClosed(0, run.lastRound()).filter(run::uploadsIn).count();
     double checkpoints = 1 + uploads + rounds / settings.getCheckpointEvery();
 
-    Encodings encoding = settings.getEncoding();
     double bytesPerParameter =
-        rounds * (agents * bytes(encoding.getDelta()) + bytes(encoding.getAggregate()))
-            + uploads * (agents * bytes(encoding.getImportance()) + bytes(encoding.getAggregate()))
+        rounds * bytes(run, ShardKind.DELTA, agents)
+            + uploads * bytes(run, ShardKind.IMPORTANCE, agents)
             + checkpoints * (1 + run.momentsPerParameter()) * Float.BYTES;
     return OVERHEAD * bytesPerParameter * run.layout().size();
   }
 
-  private static int bytes(TensorEncoding encoding) {
-    return LogTensors.encoding(encoding).bytesPerValue();
+  /** Bytes per value of a round's updates and aggregate. */
+  private static double bytes(RunDefinition run, ShardKind kind, double agents) {
+    return agents * LogTensors.encoding(run.encoding(kind)).bytesPerValue()
+        + LogTensors.encoding(run.aggregateEncoding(kind)).bytesPerValue();
   }
 
   /** The size of the log in a directory or below. */

@@ -6,19 +6,19 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A sum of vectors of whole numbers modulo 2^32 or 2^64. Additions wrap, so their order does not
- * matter. In bytes, numbers are little-endian and in two's complement.
+ * A sum of vectors of whole numbers modulo 2^16, 2^32 or 2^64. Additions wrap, so their order does
+ * not matter. In bytes, numbers are little-endian and in two's complement.
  */
 public final class IntegerSum {
 
-  /** Modulo 2^64, also for numbers of 4 bytes: their low 32 bits are the same. */
+  /** Modulo 2^64, also for shorter numbers: their low bits are the same. */
   private final long[] sum;
 
   private final int bytesPerValue;
 
   /**
    * @param values length of the vectors
-   * @param bytesPerValue 4 or 8
+   * @param bytesPerValue 2, 4 or 8
    */
   public IntegerSum(int values, int bytesPerValue) {
     this.sum = new long[values];
@@ -28,6 +28,10 @@ public final class IntegerSum {
   /** Length of the vectors. */
   public int size() {
     return sum.length;
+  }
+
+  public int bytesPerValue() {
+    return bytesPerValue;
   }
 
   public IntegerSum add(ByteBuffer numbers) {
@@ -60,6 +64,12 @@ public final class IntegerSum {
     long[] values = new long[sum.length];
     if (bytesPerValue == Long.BYTES) {
       in.asLongBuffer().get(values);
+    } else if (bytesPerValue == Short.BYTES) {
+      short[] shorts = new short[sum.length];
+      in.asShortBuffer().get(shorts);
+      for (int i = 0; i < shorts.length; i++) {
+        values[i] = shorts[i];
+      }
     } else {
       int[] ints = new int[sum.length];
       in.asIntBuffer().get(ints);
@@ -71,7 +81,8 @@ public final class IntegerSum {
   }
 
   private long value(int i) {
-    return bytesPerValue == Integer.BYTES ? (int) sum[i] : sum[i];
+    int unused = Long.SIZE - Byte.SIZE * bytesPerValue;
+    return (sum[i] << unused) >> unused;
   }
 
   /** The sum in bytes. */
@@ -79,6 +90,12 @@ public final class IntegerSum {
     ByteBuffer out = ByteBuffer.allocate(sum.length * bytesPerValue).order(ByteOrder.LITTLE_ENDIAN);
     if (bytesPerValue == Long.BYTES) {
       out.asLongBuffer().put(sum);
+    } else if (bytesPerValue == Short.BYTES) {
+      short[] shorts = new short[sum.length];
+      for (int i = 0; i < shorts.length; i++) {
+        shorts[i] = (short) sum[i];
+      }
+      out.asShortBuffer().put(shorts);
     } else {
       int[] ints = new int[sum.length];
       for (int i = 0; i < ints.length; i++) {

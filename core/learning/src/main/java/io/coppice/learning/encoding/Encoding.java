@@ -10,45 +10,54 @@ import java.util.Optional;
 public enum Encoding {
 
   /** IEEE 754 binary32, 4 bytes per value. */
-  FLOAT32(Float.BYTES),
+  FLOAT32(Float.SIZE),
 
   /**
    * The upper half of binary32: 8 bits of exponent, 7 of fraction; 2 bytes per value. Rounded to
    * nearest, ties to even. NaN stays NaN. Values beyond the largest BFLOAT16 become infinite.
    */
-  BFLOAT16(Short.BYTES),
+  BFLOAT16(Short.SIZE),
 
   /**
    * Non-negative values in 1 byte each, with 5 bits of exponent and 3 of fraction ({@link
    * MiniFloats}). The first byte is the block's unit, a power of two. A value within a factor of
    * 10^9 of the block's largest is at most 1/16 off.
    */
-  UFLOAT8(Byte.BYTES),
+  UFLOAT8(Byte.SIZE),
 
   /**
    * The same for blocks with many zeros: the unit, a bitmap of the values that are not zero, and
    * their codes ({@link SparseBlock}).
    */
-  SPARSE_UFLOAT8(Byte.BYTES),
+  SPARSE_UFLOAT8(Byte.SIZE),
+
+  /** Quantised: a value is off by at most 1/14 of the largest in its group ({@link Quantiser}). */
+  INT4(4),
+
+  /** The same with 1/254. */
+  INT8(Byte.SIZE),
+
+  /** Whole numbers in 2 bytes each. Values are rounded to the nearest, ties to even. */
+  INT16(Short.SIZE),
 
   /** Whole numbers in 4 bytes each. Values are rounded to the nearest, ties to even. */
-  INT32(Integer.BYTES),
+  INT32(Integer.SIZE),
 
   /** Whole numbers in 8 bytes each. Values are rounded to the nearest, ties to even. */
-  INT64(Long.BYTES);
+  INT64(Long.SIZE);
 
-  private final int bytesPerValue;
+  private final int bits;
 
-  Encoding(int bytesPerValue) {
-    this.bytesPerValue = bytesPerValue;
+  Encoding(int bits) {
+    this.bits = bits;
   }
 
   /**
-   * Bytes per value, without what a block has once. In {@link #SPARSE_UFLOAT8} only for values that
-   * are not zero.
+   * Bytes per value, without units and scales. In {@link #SPARSE_UFLOAT8} only for values that are
+   * not zero.
    */
-  public int bytesPerValue() {
-    return bytesPerValue;
+  public double bytesPerValue() {
+    return (double) bits / Byte.SIZE;
   }
 
   /** The fewest bytes that a block of {@code count} values has. */
@@ -56,7 +65,8 @@ public enum Encoding {
     return switch (this) {
       case UFLOAT8 -> 1L + count;
       case SPARSE_UFLOAT8 -> SparseBlock.leastBytes(count);
-      default -> (long) count * bytesPerValue;
+      case INT4, INT8 -> new Quantiser(bits).bytes(count);
+      default -> (long) count * bits / Byte.SIZE;
     };
   }
 
@@ -145,6 +155,12 @@ public enum Encoding {
           codes[1 + i] = unit.code(values[from + i]);
         }
       }
+      case INT4, INT8 -> new Quantiser(bits).write(values, from, count, out);
+      case INT16 -> {
+        for (int i = 0; i < count; i++) {
+          out.putShort(i * Short.BYTES, (short) Math.rint(values[from + i]));
+        }
+      }
       case INT32 -> {
         for (int i = 0; i < count; i++) {
           out.putInt(i * Integer.BYTES, (int) Math.rint(values[from + i]));
@@ -187,6 +203,12 @@ public enum Encoding {
         }
       }
       case SPARSE_UFLOAT8 -> SparseBlock.read(in, values, from, count);
+      case INT4, INT8 -> new Quantiser(bits).read(in, values, from, count);
+      case INT16 -> {
+        for (int i = 0; i < count; i++) {
+          values[from + i] = in.getShort(i * Short.BYTES);
+        }
+      }
       case INT32 -> {
         for (int i = 0; i < count; i++) {
           values[from + i] = in.getInt(i * Integer.BYTES);

@@ -80,12 +80,14 @@ class EncodingTest {
   }
 
   @ParameterizedTest
-  @EnumSource
+  @EnumSource(
+      mode = EnumSource.Mode.EXCLUDE,
+      names = {"INT4", "INT8"})
   void encodesAndDecodesParts(Encoding encoding) {
     ByteBuffer bytes = encoding.encode(new float[] {1, 2, 3, 4}, 1, 2);
     assertThat((long) bytes.remaining())
         .isBetween(encoding.leastBytes(2), encoding.mostBytes(2))
-        .isGreaterThanOrEqualTo(2 * encoding.bytesPerValue());
+        .isGreaterThanOrEqualTo((long) (2 * encoding.bytesPerValue()));
     ByteBuffer padded = ByteBuffer.allocate(bytes.remaining() + 2);
     padded.position(1).put(bytes.duplicate()).flip().position(1);
     float[] values = new float[4];
@@ -113,7 +115,7 @@ class EncodingTest {
   }
 
   private static float[] decode(Encoding encoding, ByteBuffer bytes) {
-    float[] values = new float[bytes.remaining() / encoding.bytesPerValue()];
+    float[] values = new float[bytes.remaining() / (int) encoding.bytesPerValue()];
     encoding.decode(bytes, values, 0, values.length);
     return values;
   }

@@ -189,7 +189,7 @@ public final class Continuation {
             ? draft.hasDifferentialPrivacy()
             : earlier.hasDifferentialPrivacy() && next.isPrivate();
     if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
-      dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)");
+      dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)|encoding.bits");
     }
     if (!isCut(run) && FineTuning.isIn(run)) {
       dropped.addAll(FineTuning.DEFAULTS.keySet());

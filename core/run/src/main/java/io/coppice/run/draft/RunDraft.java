@@ -425,6 +425,9 @@ public final class RunDraft {
     Map<String, String> chosen = new HashMap<>(defaults);
     algorithmChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));
     chosen.put(PRIVACY, String.valueOf(isPrivate()));
+    if (given.containsKey("encoding.delta") || given.containsKey("encoding.aggregate")) {
+      chosen.put(Settings.BITS, "0");
+    }
     Set<String> read = new HashSet<>();
     for (Setting setting : Settings.ALL) {
       if (setting.key().startsWith(DATA)) {

@@ -17,6 +17,7 @@ import io.coppice.schemas.ProbeLosses;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
@@ -227,7 +228,7 @@ public final class Admission {
     if (check.getFault() != null) {
       return Optional.of(new Fault(check.getFault(), check.getDetail()));
     }
-    if (check.getExact() != run.hasExactSums()) {
+    if (check.getExact() != run.hasExactSums() || check.getInt16Shards() != int16Shards(check)) {
       return fault(
           RejectReason.MALFORMED, "The values must be in %s.", run.encoding(ShardKind.DELTA));
     }
@@ -273,6 +274,13 @@ public final class Admission {
           check.getPartition());
     }
     return Optional.empty();
+  }
+
+  /** How many of the checked shards must be in 16 bits. Numbers of two widths have no sum. */
+  private long int16Shards(UpdateChecked check) {
+    return check.getShards().stream()
+        .filter(shard -> run.encoding(shard.getKind()) == TensorEncoding.INT16)
+        .count();
   }
 
   /** Number of partitions that must report on an update. */

@@ -25,6 +25,7 @@ import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Unblinding;
 import io.coppice.schemas.UpdateRejected;
@@ -515,10 +516,10 @@ public final class RunState {
         "maskVersion",
         "The round opened with another mask or importance.");
     expect(
-        closed.getEncoding() == run.definition().getEncoding().getAggregate(),
+        closed.getEncoding() == run.aggregateEncoding(ShardKind.DELTA),
         "encoding",
         "The run's encoding is %s.",
-        run.definition().getEncoding().getAggregate());
+        run.aggregateEncoding(ShardKind.DELTA));
     int most = run.shards().count(run.layout().size());
     expect(
         closed.getDeltaShards() >= 1
@@ -551,11 +552,11 @@ public final class RunState {
         closed.getUnblindings().stream().map(Unblinding::getKeeper).toList().equals(run.keepers()),
         "unblindings",
         "A round needs the unblindings of all keepers, in the order of the definition.");
-    expect(
-        closed.getUnit() == FixedPoint.deltaUnit(run),
-        "unit",
-        "The run's unit is %s.",
-        FixedPoint.deltaUnit(run));
+    expect(closed.getUnit() == unit(), "unit", "The round's unit is %s.", unit());
+  }
+
+  private double unit() {
+    return FixedPoint.of(run, round(), ShardKind.DELTA).unit();
   }
 
   /** Fixes the contributors of the round. Participants that were silent now count as missing. */
@@ -873,7 +874,7 @@ public final class RunState {
             contributors,
             shape.deltaShards(),
             shape.importanceShards(),
-            run.definition().getEncoding().getAggregate(),
+            run.aggregateEncoding(ShardKind.DELTA),
             at,
             progress.getLastDigest(),
             NONE,
@@ -881,7 +882,7 @@ public final class RunState {
             maskDigest,
             aggregatesDigest,
             unblindings,
-            run.isPrivate() ? FixedPoint.deltaUnit(run) : 0,
+            run.isPrivate() ? unit() : 0,
             voided,
             deltasDigest,
             factors(contributors));

@@ -7,6 +7,7 @@ import io.coppice.run.privacy.FixedPoint;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 
 /**
@@ -19,18 +20,16 @@ public sealed interface ShardSum {
    * An empty sum.
    *
    * @param values length of the shard
-   * @param blinded whether it is of a private run
+   * @param encoding of the updates
    */
-  static ShardSum of(ShardKind kind, int values, boolean blinded) {
-    return blinded
-        ? new OfNumbers(
-            kind, new IntegerSum(values, kind == ShardKind.DELTA ? Integer.BYTES : Long.BYTES))
-        : new OfFloats(kind, new WeightedSum(values));
-  }
-
-  /** An empty sum of a run with exact sums, open or private. */
-  static ShardSum exact(int values) {
-    return new Exact(new IntegerSum(values, Long.BYTES));
+  static ShardSum of(ShardKind kind, int values, TensorEncoding encoding) {
+    if (!ShardValues.isBlinded(encoding)) {
+      return new OfFloats(kind, new WeightedSum(values));
+    }
+    IntegerSum sum = new IntegerSum(values, (int) LogTensors.encoding(encoding).bytesPerValue());
+    return kind == ShardKind.DELTA && encoding == TensorEncoding.INT64
+        ? new Exact(sum)
+        : new OfNumbers(kind, sum);
   }
 
   /** Number of values. */
@@ -42,8 +41,9 @@ public sealed interface ShardSum {
   /** The mean of deltas, or else the sum, in the round's encoding. */
   ByteBuffer result(RoundClosed closed);
 
-  private static ByteBuffer encoded(RoundClosed closed, float[] values) {
-    return LogTensors.encoding(closed.getEncoding()).encode(values, 0, values.length);
+  private static ByteBuffer encoded(RoundClosed closed, ShardKind kind, float[] values) {
+    return LogTensors.encoding(LogTensors.aggregateEncoding(closed.getEncoding(), kind))
+        .encode(values, 0, values.length);
   }
 
   /** Whether the sum is out of range, so that its result is zero. Only in private runs. */
@@ -66,7 +66,8 @@ public sealed interface ShardSum {
 
     @Override
     public ByteBuffer result(RoundClosed closed) {
-      return encoded(closed, sum.dividedBy(kind == ShardKind.DELTA ? totalWeight(closed) : 1));
+      return encoded(
+          closed, kind, sum.dividedBy(kind == ShardKind.DELTA ? totalWeight(closed) : 1));
     }
 
     private static long totalWeight(RoundClosed closed) {
@@ -91,16 +92,17 @@ public sealed interface ShardSum {
     public ByteBuffer result(RoundClosed closed) {
       return encoded(
           closed,
+          kind,
           isVoid(closed)
               ? new float[size()]
               : sum.times(
-                  FixedPoint.of(closed, kind).unit(),
+                  FixedPoint.of(closed, kind, sum.bytesPerValue()).unit(),
                   kind == ShardKind.DELTA ? closed.getContributors().size() : 1));
     }
 
     @Override
     public boolean isVoid(RoundClosed closed) {
-      return !sum.isWithin(FixedPoint.of(closed, kind).limit());
+      return !sum.isWithin(FixedPoint.of(closed, kind, sum.bytesPerValue()).limit());
     }
   }
 

@@ -13,12 +13,15 @@ public final class ShardValues {
 
   private float[] floats = new float[0];
   private ByteBuffer numbers;
+  private TensorEncoding encoding;
   private int count;
   private double squares;
 
   /** Whether an encoding is that of a blinded update. */
   public static boolean isBlinded(TensorEncoding encoding) {
-    return encoding == TensorEncoding.INT32 || encoding == TensorEncoding.INT64;
+    return encoding == TensorEncoding.INT16
+        || encoding == TensorEncoding.INT32
+        || encoding == TensorEncoding.INT64;
   }
 
   /** Whether a record is part of an exact sum. These look the same in open and private runs. */
@@ -29,6 +32,7 @@ public final class ShardValues {
   /** Takes the values of a record, whose length has been checked. */
   public ShardValues read(UpdateShard shard) {
     count = shard.getValueCount();
+    encoding = shard.getEncoding();
     if (isBlinded(shard.getEncoding())) {
       numbers = shard.getValues();
       squares = 0;
@@ -45,6 +49,11 @@ public final class ShardValues {
     }
     squares = sum;
     return this;
+  }
+
+  /** The encoding of the record. */
+  public TensorEncoding encoding() {
+    return encoding;
   }
 
   /** The decoded values; only the first ones are the record's. Not for a blinded update. */

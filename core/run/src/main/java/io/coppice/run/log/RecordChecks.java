@@ -73,7 +73,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
           shard.getShard(),
           shard.getShards());
     }
-    TensorEncoding encoding = run.definition().getEncoding().getAggregate();
+    TensorEncoding encoding = run.aggregateEncoding(shard.getKind());
     int count = shard.getValueCount();
     if (shard.getEncoding() != encoding
         || count < 1

@@ -7,6 +7,7 @@ import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,11 @@ import java.util.Map;
 public final class Blinder {
 
   private final RunDefinition run;
+  private final int round;
+
+  /** Lives as long as the pads, so that no pad hides two roundings of a shard. */
+  private final long roundingSeed = new SecureRandom().nextLong();
+
   private final List<PadSecret> secrets = new ArrayList<>();
   private final List<ByteBuffer> encapsulations = new ArrayList<>();
 
@@ -27,6 +33,7 @@ public final class Blinder {
    */
   public Blinder(RunDefinition run, Map<String, KeeperKeys> keepers, int round, String agentId) {
     this.run = run;
+    this.round = round;
     ByteBuffer definition = ContentDigest.of(run.definition());
     try {
       for (String keeper : run.definition().getPrivacy().getKeepers()) {
@@ -58,12 +65,15 @@ public final class Blinder {
    * @param from index of the shard's first value
    */
   public ByteBuffer blind(ShardKind kind, int shard, float[] values, int from, int count) {
-    return blind(kind, shard, FixedPoint.of(run, kind).encode(run, values, from, count));
+    return blind(
+        kind,
+        shard,
+        FixedPoint.of(run, round, kind).encode(run, values, from, count, roundingSeed + shard));
   }
 
   /** Blinds a shard of whole numbers, which are in the run's encoding. */
   public ByteBuffer blind(ShardKind kind, int shard, ByteBuffer numbers) {
-    int bytesPerValue = FixedPoint.of(run, kind).bytesPerValue();
+    int bytesPerValue = FixedPoint.of(run, round, kind).bytesPerValue();
     IntegerSum sum =
         new IntegerSum(numbers.remaining() / bytesPerValue, bytesPerValue).add(numbers);
     try {

@@ -1,27 +1,24 @@
 package io.coppice.run.privacy;
 
+import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 
 /**
  * Converts the values of a private run to whole numbers. Random numbers only cancel exactly in a
  * sum that wraps.
  *
  * @param unit the value of the number 1, a power of two
- * @param bytesPerValue 4 or 8
- * @param limit largest number in a sum. It leaves half of all numbers unused, so a sum in which
- *     random numbers remain is out of range
+ * @param bytesPerValue 2, 4 or 8
  */
-public record FixedPoint(double unit, int bytesPerValue, long limit) {
+public record FixedPoint(double unit, int bytesPerValue) {
 
   /** Uploads span many orders of magnitude, so they get 64 bits. */
   private static final double UPLOAD_UNIT = 0x1p-32;
-
-  private static final long UPLOAD_LIMIT = 1L << 62;
-  private static final long DELTA_LIMIT = 1L << 30;
 
   /**
    * With differential privacy, an agent's numbers stay below 2^24. So a float holds them without
@@ -30,25 +27,52 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
   private static final int EXACT_SHARES = 64;
 
   /** Exact sums have whole numbers already. */
-  public static final FixedPoint EXACT = new FixedPoint(1, Long.BYTES, UPLOAD_LIMIT);
+  public static final FixedPoint EXACT = new FixedPoint(1, Long.BYTES);
 
-  /** The conversion for a run. */
-  public static FixedPoint of(RunDefinition run, ShardKind kind) {
-    return run.hasExactSums() ? EXACT : of(kind, deltaUnit(run));
+  /** The conversion for a round of a run. */
+  public static FixedPoint of(RunDefinition run, int round, ShardKind kind) {
+    if (run.hasExactSums()) {
+      return EXACT;
+    }
+    return switch (run.encoding(kind)) {
+      case INT16 ->
+          new FixedPoint(unitFor(range(run, round) * agents(run), Short.BYTES), Short.BYTES);
+      case INT32 -> new FixedPoint(deltaUnit(run), Integer.BYTES);
+      default -> new FixedPoint(UPLOAD_UNIT, Long.BYTES);
+    };
   }
 
-  /** The conversion for a closed round. */
-  public static FixedPoint of(RoundClosed closed, ShardKind kind) {
-    return of(kind, closed.getUnit());
+  /** The conversion for a sum of a closed round. */
+  public static FixedPoint of(RoundClosed closed, ShardKind kind, int bytesPerValue) {
+    return new FixedPoint(kind == ShardKind.DELTA ? closed.getUnit() : UPLOAD_UNIT, bytesPerValue);
   }
 
-  private static FixedPoint of(ShardKind kind, double deltaUnit) {
-    return kind == ShardKind.DELTA
-        ? new FixedPoint(deltaUnit, Integer.BYTES, DELTA_LIMIT)
-        : new FixedPoint(UPLOAD_UNIT, Long.BYTES, UPLOAD_LIMIT);
+  /**
+   * The largest number in a sum. It leaves half of all numbers unused, so a sum in which random
+   * numbers remain is out of range.
+   */
+  public long limit() {
+    return limitOf(bytesPerValue);
   }
 
-  /** The smallest power of two with which the updates of all trusted agents stay in the limit. */
+  private static long limitOf(int bytesPerValue) {
+    return 1L << (Byte.SIZE * bytesPerValue - 2);
+  }
+
+  /**
+   * With 16 bits the range shrinks with the learning rate, or rounding would drown late updates.
+   */
+  private static double range(RunDefinition run, int round) {
+    double range = run.definition().getPrivacy().getRange();
+    double decay = run.definition().getTraining().getLearningRateDecay();
+    // Unlike a power, products have the same bits in every language.
+    for (int r = 0; r < round; r++) {
+      range *= decay;
+    }
+    return range;
+  }
+
+  /** The unit of deltas in 32 or 64 bits. It is the same in all rounds. */
   public static double deltaUnit(RunDefinition run) {
     if (run.hasExactSums()) {
       return EXACT.unit;
@@ -58,7 +82,12 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
         run.hasDifferentialPrivacy()
             ? range * Math.max(agents(run), EXACT_SHARES) + RecordPrivacy.room(run)
             : range * agents(run);
-    double least = largest / DELTA_LIMIT;
+    return unitFor(largest, Integer.BYTES);
+  }
+
+  /** The smallest power of two with which a sum stays in the limit. */
+  private static double unitFor(double largest, int bytesPerValue) {
+    double least = largest / limitOf(bytesPerValue);
     double power = Math.scalb(1.0, Math.getExponent(least));
     return power < least ? 2 * power : power;
   }
@@ -67,23 +96,34 @@ public record FixedPoint(double unit, int bytesPerValue, long limit) {
     return run.definition().getTrustedKeys().size();
   }
 
+  /** How many values of an update are beyond an agent's share of the limit. */
+  public long clipped(RunDefinition run, float[] values) {
+    double most = share(run) * unit;
+    return IntStream.range(0, values.length).filter(i -> Math.abs(values[i]) > most).count();
+  }
+
+  private long share(RunDefinition run) {
+    return limit() / agents(run);
+  }
+
   /**
-   * The numbers of an update, rounded to the nearest, ties to even. Each agent may use its share of
-   * the limit; larger values are clipped.
+   * The numbers of an update, clipped to an agent's share of the limit. Rounding is to the nearest,
+   * ties to even. In 16 bits it is stochastic, so that values below the unit count on average
+   * (Gupta et al., "Deep Learning with Limited Numerical Precision", 2015).
    *
    * @param values a whole vector
+   * @param seed of stochastic rounding
    */
-  ByteBuffer encode(RunDefinition run, float[] values, int from, int count) {
-    long most = limit / agents(run);
-    ByteBuffer out = ByteBuffer.allocate(count * bytesPerValue).order(ByteOrder.LITTLE_ENDIAN);
-    for (int i = from; i < from + count; i++) {
-      long number = Math.clamp((long) Math.rint(values[i] / unit), -most, most);
-      if (bytesPerValue == Integer.BYTES) {
-        out.putInt((int) number);
-      } else {
-        out.putLong(number);
-      }
+  ByteBuffer encode(RunDefinition run, float[] values, int from, int count, long seed) {
+    long most = share(run);
+    SplittableRandom random = new SplittableRandom(seed);
+    long[] numbers = new long[count];
+    for (int i = 0; i < count; i++) {
+      double units = values[from + i] / unit;
+      double whole =
+          bytesPerValue == Short.BYTES ? Math.floor(units + random.nextDouble()) : Math.rint(units);
+      numbers[i] = Math.clamp((long) whole, -most, most);
     }
-    return out.flip();
+    return new IntegerSum(count, bytesPerValue).add(numbers).toBytes();
   }
 }

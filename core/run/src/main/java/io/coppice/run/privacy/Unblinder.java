@@ -67,7 +67,7 @@ public final class Unblinder {
 
   /** The part for a shard of so many values. */
   public ByteBuffer part(ShardKind kind, int shard, int count) {
-    int bytesPerValue = FixedPoint.of(run, kind).bytesPerValue();
+    int bytesPerValue = FixedPoint.of(run, round, kind).bytesPerValue();
     IntegerSum sum = new IntegerSum(count, bytesPerValue);
     try {
       for (PadSecret secret : secrets) {

@@ -4,6 +4,7 @@ import static io.coppice.schemas.DecisionUpload.NOTHING;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.engine.Network;
+import io.coppice.learning.model.ParameterLayout;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
@@ -13,6 +14,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.Encodings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
@@ -127,6 +129,39 @@ public final class Rules {
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
         algorithm.name());
     algorithm.check(defined, this::expect);
+    int bits = run.getEncoding().getBits();
+    againstBits(run, defined.layout())
+        .ifPresent(
+            reason ->
+                expect(
+                    bits == 0,
+                    Settings.BITS,
+                    "encoding.bits is %d; it must be 0 %s.",
+                    bits,
+                    reason));
+    expect(
+        bits != 4 || !defined.isPrivate(),
+        Settings.BITS,
+        "encoding.bits is 4; in a private run it must be 8 or 0.");
+  }
+
+  /** Why a run cannot be quantised, as the end of a sentence. */
+  static Optional<String> againstBits(TrainingRun run, ParameterLayout layout) {
+    Encodings encoding = run.getEncoding();
+    if (RunDefinition.hasDifferentialPrivacy(run)
+        || encoding.getAggregate() == TensorEncoding.INT64) {
+      return Optional.of("with privacy.epsilon or exact sums");
+    }
+    if (layout.tensors().stream().anyMatch(tensor -> !tensor.role().learned())) {
+      return Optional.of("with batch norm, because rounding could make a variance negative");
+    }
+    boolean isUsual =
+        encoding.getDelta() != TensorEncoding.FLOAT32
+            && encoding.getAggregate()
+                == (run.getPrivacy() == null ? TensorEncoding.BFLOAT16 : TensorEncoding.FLOAT32);
+    return isUsual
+        ? Optional.empty()
+        : Optional.of("if you choose encoding.delta or encoding.aggregate");
   }
 
   private void encodings() {

@@ -60,6 +60,7 @@ public final class Settings {
   private static final double RECORDS_RANGE = 1000;
 
   public static final String ALGORITHM = "algorithm";
+  public static final String BITS = "encoding.bits";
   public static final String EPSILON = "privacy.epsilon";
   public static final String LONG_SUMS = "training.long-sums";
 
@@ -256,7 +257,7 @@ public final class Settings {
                   "privacy.range",
                   ABOVE_ZERO,
                   "16 x training.learning-rate; 1000 x with privacy.epsilon",
-                  "Largest change of a parameter in a round; larger ones are clipped")
+                  "Largest change of a parameter in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate")
               .otherwise(
                   run ->
                       String.valueOf(
@@ -413,21 +414,33 @@ public final class Settings {
                   "encoding.delta",
                   DELTA_ENCODING,
                   "bfloat16; int32 in a private run",
-                  "Encoding of updates")
+                  "Encoding of updates if encoding.bits is 0")
               .otherwise(run -> run.getPrivacy() == null ? "bfloat16" : "int32"),
           Setting.of(
                   "encoding.aggregate",
                   SIGNED_ENCODING,
                   "encoding.delta; float32 in a private run",
-                  "Encoding of aggregates")
+                  "Encoding of aggregates if encoding.bits is 0")
               .otherwise(
                   run ->
                       run.getPrivacy() == null
                           ? Kind.word(run.getEncoding().getDelta())
                           : "float32"),
           Setting.of(
+                  BITS,
+                  choice(Map.of("0", 0, "4", 4, "8", 8)),
+                  "8; 0 with another encoding, privacy.epsilon, batch norm, or an .npz model",
+                  "Quantises updates and aggregates to so many bits, private updates to 16; 0: off")
+              .otherwise(Settings::bits),
+          Setting.of(
                   "encoding.importance",
-                  choice(TensorEncoding.values()),
+                  choice(
+                      TensorEncoding.FLOAT32,
+                      TensorEncoding.BFLOAT16,
+                      TensorEncoding.UFLOAT8,
+                      TensorEncoding.SPARSE_UFLOAT8,
+                      TensorEncoding.INT32,
+                      TensorEncoding.INT64),
                   "encoding.delta; int64 in a private run",
                   "Encoding of importance from agents")
               .otherwise(
@@ -501,6 +514,14 @@ public final class Settings {
       case MOMENTUM -> "1";
       case PLAIN -> DataSettings.haveRamps(run) ? "1.5" : "1";
     };
+  }
+
+  /** Other algorithms, and scripts with networks of their own, may send values of any scale. */
+  private static String bits(TrainingRun run) {
+    boolean suits =
+        Algorithm.of(run).name().equals(Algorithm.byDefault(false).name())
+            && has(run, network -> Rules.againstBits(run, network.layout()).isEmpty());
+    return suits ? "8" : "0";
   }
 
   /** The last steps are small, so that agents with different data agree. */

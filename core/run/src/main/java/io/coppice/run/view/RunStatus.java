@@ -137,7 +137,11 @@ public record RunStatus(
         .or(
             () ->
                 Optional.of("runs without '--set training.long-sums=take'")
-                    .filter(_ -> run.skipsLongSums()));
+                    .filter(_ -> run.skipsLongSums()))
+        .or(
+            () ->
+                Optional.of("runs without '--set encoding.bits=0'")
+                    .filter(_ -> run.definition().getEncoding().getBits() > 0));
   }
 
   private static String next(RunView run) {

@@ -25,6 +25,7 @@ import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
@@ -190,6 +191,24 @@ class RunDraftTest {
                 + " round; leave it out.");
     assertThatThrownBy(() -> run("{evaluation: {patience: 9, mode: federated}}"))
         .hasMessageContaining("evaluation.patience needs evaluation.mode central");
+  }
+
+  @Test
+  void quantisesUnlessAnEncodingIsChosen() {
+    RunDefinition usual = RunDefinition.of(run("rounds: 3"), 0);
+    assertThat(usual.encoding(ShardKind.DELTA)).isEqualTo(TensorEncoding.INT8);
+    assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.BFLOAT16);
+    assertThat(usual.aggregateEncoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.FLOAT32);
+    assertThat(run("encoding: bfloat16").getEncoding().getBits()).isZero();
+    assertThatThrownBy(() -> run("encoding: {delta: float32, bits: 4}"))
+        .hasMessageContaining("encoding.bits is 4; it must be 0 if you choose encoding.delta");
+  }
+
+  @Test
+  void runningStatisticsAreNeverQuantised() {
+    assertThat(run("model: {network: dscnn}").getEncoding().getBits()).isZero();
+    assertThatThrownBy(() -> run("{model: {network: dscnn}, encoding: {bits: 8}}"))
+        .hasMessageContaining("it must be 0 with batch norm");
   }
 
   @Test

@@ -67,7 +67,7 @@ class BlindedRoundPropertyTest {
       }
     }
     Shards shards = new Shards(perShard);
-    FixedPoint numbers = FixedPoint.of(run, kind);
+    FixedPoint numbers = FixedPoint.of(run, 3, kind);
     for (int s = 0; s < shards.count(values); s++) {
       int count = shards.length(values, s);
       IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
@@ -75,7 +75,7 @@ class BlindedRoundPropertyTest {
       for (var blinder : blinders.entrySet()) {
         float[] update = updates.get(blinder.getKey());
         sum.add(blinder.getValue().blind(kind, s, update, shards.from(s), count));
-        plain.add(numbers.encode(run, update, shards.from(s), count));
+        plain.add(numbers.encode(run, update, shards.from(s), count, 0));
       }
       for (int k = 0; k < keepers; k++) {
         String keeper = names.get(k);

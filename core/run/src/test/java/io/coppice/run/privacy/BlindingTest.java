@@ -11,11 +11,13 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.assertj.core.data.Offset;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -61,6 +63,55 @@ class BlindingTest {
       partners.names().forEach(keeper -> sum.add(part(kind, keeper, AGENTS)));
       assertIsTheSum(sum, kind, AGENTS);
     }
+  }
+
+  @Test
+  void sixteenBitsAreUnblindedOnlyByAllKeepers() {
+    quantise(16, 0.9);
+    assertThat(blind(ShardKind.DELTA, "agent-0").remaining()).isEqualTo(2 * VALUES);
+    assertThat(blind(ShardKind.DELTA, "agent-0")).isEqualTo(blind(ShardKind.DELTA, "agent-0"));
+    allKeepersTogetherUnblindTheSum();
+    sumIsNoiseWithoutOneKeeper();
+    everyUpdateHasItsOwnPads();
+  }
+
+  @Test
+  void valuesBelowTheUnitCountOnAverage() {
+    quantise(16, 1);
+    FixedPoint numbers = numbers(ShardKind.DELTA);
+    float[] small = new float[10_000];
+    Arrays.fill(small, (float) (-0.1 * numbers.unit()));
+    float[] read =
+        new IntegerSum(small.length, 2)
+            .add(numbers.encode(run, small, 0, small.length, 1))
+            .times(1, 1);
+    assertThat(IntStream.range(0, read.length).mapToDouble(i -> read[i]).sum())
+        .isBetween(-1100.0, -900.0);
+  }
+
+  @Test
+  void sixteenBitsFollowTheLearningRateAndCountWhatTheyClip() {
+    quantise(16, 0.5);
+    float[] values = {0.01f, -0.02f, 3};
+    assertThat(FixedPoint.of(run, 0, ShardKind.DELTA).clipped(run, values)).isEqualTo(1);
+    assertThat(numbers(ShardKind.DELTA).clipped(run, values)).isEqualTo(2);
+    assertThat(numbers(ShardKind.DELTA).unit()).isEqualTo(0x1p-18);
+  }
+
+  @Test
+  void wideRangeCannotMakeTheUnitCoarse() {
+    for (int rates : new int[] {1, 128, 129, 1000}) {
+      quantise(rates, 1);
+      assertThat(numbers(ShardKind.DELTA).unit()).isLessThan(0.1 / 16);
+    }
+  }
+
+  private void quantise(int rates, double decay) {
+    run.definition().getEncoding().setBits(8);
+    run.definition().getTraining().setLearningRate(0.1);
+    run.definition().getTraining().setLearningRateDecay(decay);
+    run.definition().getPrivacy().setRange(rates * 0.1);
+    AGENTS.forEach(agent -> blinders.put(agent, new Blinder(run, published, 7, agent)));
   }
 
   @Test
@@ -120,7 +171,7 @@ class BlindingTest {
   }
 
   private FixedPoint numbers(ShardKind kind) {
-    return FixedPoint.of(run, kind);
+    return FixedPoint.of(run, 7, kind);
   }
 
   private ByteBuffer blind(ShardKind kind, String agent) {

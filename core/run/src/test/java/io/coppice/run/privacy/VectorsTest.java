@@ -154,7 +154,7 @@ class VectorsTest {
     Map<ShardKind, IntegerSum> sums = new TreeMap<>();
     for (ShardKind kind : ShardKind.values()) {
       int count = in.updates.get(AGENTS.getFirst()).get(kind).length;
-      sums.put(kind, new IntegerSum(count, FixedPoint.of(run, kind).bytesPerValue()));
+      sums.put(kind, new IntegerSum(count, FixedPoint.of(run, ROUND, kind).bytesPerValue()));
     }
     for (String agent : AGENTS) {
       Map<String, Object> of = new LinkedHashMap<>();
@@ -165,7 +165,7 @@ class VectorsTest {
         float[] values = in.updates.get(agent).get(kind);
         of.put(name(kind), list(values));
         IntegerSum blinded = new IntegerSum(values.length, bytesPerValue(kind));
-        blinded.add(FixedPoint.of(run, kind).encode(run, values, 0, values.length));
+        blinded.add(FixedPoint.of(run, ROUND, kind).encode(run, values, 0, values.length, 0));
         for (String keeper : KEEPERS) {
           blinded.add(pad(in, agent, keeper, kind, values.length));
         }
@@ -201,8 +201,8 @@ class VectorsTest {
     sums.forEach(
         (kind, sum) -> {
           int divisor = kind == ShardKind.DELTA ? AGENTS.size() : 1;
-          float[] result = sum.times(FixedPoint.of(run, kind).unit(), divisor);
-          assertThat(sum.isWithin(FixedPoint.of(run, kind).limit())).isTrue();
+          float[] result = sum.times(FixedPoint.of(run, ROUND, kind).unit(), divisor);
+          assertThat(sum.isWithin(FixedPoint.of(run, ROUND, kind).limit())).isTrue();
           vectors.put(
               "aggregated " + name(kind), hex(Encoding.FLOAT32.encode(result, 0, result.length)));
         });
@@ -218,7 +218,7 @@ class VectorsTest {
   }
 
   private int bytesPerValue(ShardKind kind) {
-    return FixedPoint.of(run, kind).bytesPerValue();
+    return FixedPoint.of(run, ROUND, kind).bytesPerValue();
   }
 
   private static String name(ShardKind kind) {
