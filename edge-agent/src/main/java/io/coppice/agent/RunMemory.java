@@ -60,9 +60,12 @@ public final class RunMemory {
   /** What a run needs at its peak, while its network is dense. docs/operations.md has the rule. */
   public static long megabytes(RunDefinition run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
-    long batch = Math.max(4, run.definition().getTraining().getBatchSize());
+    // Sums take one sample at a time, but there may be more of them than parameters.
+    long batch =
+        run.hasExactSums() ? 1 : Math.max(4, run.definition().getTraining().getBatchSize());
     long activations = run.isComputable() ? run.architecture().stack().activations() : 0;
-    long bytes = 4 * MB + 16 * batch * activations;
+    long further = Math.max(0, run.mostValues() - run.layout().size());
+    long bytes = 4 * MB + 16 * batch * activations + further * perParameter;
     for (ParameterTensor tensor : run.layout().tensors()) {
       List<Integer> shape = tensor.shape();
       bytes += tensor.size() * (perParameter + (shape.size() > 2 ? 28 : 0));

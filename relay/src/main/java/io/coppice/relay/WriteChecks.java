@@ -188,7 +188,7 @@ final class WriteChecks {
   private long mostBytes() {
     return ENVELOPES_BYTES
         + runs.values().stream()
-            .mapToLong(run -> 2L * run.layout().size() * Long.BYTES)
+            .mapToLong(run -> 2L * run.mostValues() * Long.BYTES)
             .max()
             .orElse(0);
   }

@@ -2,6 +2,7 @@ package io.coppice.run;
 
 import static io.coppice.learning.Preconditions.illegal;
 
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
@@ -30,7 +31,7 @@ public interface Algorithm {
     return List.of();
   }
 
-  /** The number of rounds, if the algorithm decides it. Only the data are defined yet. */
+  /** The number of rounds, if the algorithm decides it. Only data and policy are defined yet. */
   default OptionalInt rounds(TrainingRun run) {
     return OptionalInt.empty();
   }
@@ -57,8 +58,18 @@ public interface Algorithm {
    */
   default void refuse(TrainingRun run, Problems problems) {}
 
-  /** How many values an agent sends in a round with this mask; at most as many as the state has. */
+  /** How many values an agent sends in a round with this mask. */
   UpdateShape shape(RunDefinition run, int round, MaskPublished mask);
+
+  /** The most values that a vector of any round has. */
+  default int mostValues(RunDefinition run) {
+    return run.layout().size();
+  }
+
+  /** Whether the state after a round is worth an evaluation; -1 stands for the initial one. */
+  default boolean predictsAfter(RunDefinition run, int round) {
+    return trainsNetwork();
+  }
 
   /** How large the updates of a round may be. */
   UpdateLimits limits(RunDefinition run, int round);
@@ -79,6 +90,11 @@ public interface Algorithm {
 
   /** Starts what a reader does with the aggregates. */
   ServerStep server(RunDefinition run);
+
+  /** What a user of a model must know about it, in sentences. */
+  default List<String> remarks(RunDefinition run, TrainedModel model) {
+    return List.of();
+  }
 
   /** The result for people; empty if it is a network, which is exported instead. */
   default Optional<String> outcome(RunDefinition run, RunModel last) {

@@ -19,7 +19,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.IntStream;
 
 /**
  * Converts a network that is not one of Coppice's own between a definition and memory. Its layout
@@ -196,13 +195,15 @@ public final class ImportedNetwork {
    * @param parameters the initial model: all parameters in layout order
    */
   public static Optional<ParameterTensor> changed(RunDefinition run, float[] parameters) {
-    List<TensorDefinition> defined = run.definition().getModel().getTensors();
-    return IntStream.range(0, defined.size())
-        .filter(
-            t ->
-                !digest(run.layout().tensors().get(t), parameters)
-                    .equals(defined.get(t).getSha256()))
-        .mapToObj(run.layout().tensors()::get)
+    return run.layout().tensors().stream()
+        .filter(tensor -> !isInitial(run, tensor, parameters))
         .findFirst();
+  }
+
+  /** Whether a tensor has the values that the definition names. */
+  public static boolean isInitial(RunDefinition run, ParameterTensor tensor, float[] parameters) {
+    int index = run.layout().tensors().indexOf(tensor);
+    return digest(tensor, parameters)
+        .equals(run.definition().getModel().getTensors().get(index).getSha256());
   }
 }

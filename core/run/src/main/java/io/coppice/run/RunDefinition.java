@@ -174,6 +174,11 @@ public record RunDefinition(
     return algorithm().shape(this, round, mask);
   }
 
+  /** The most values that a vector of an update has. */
+  public int mostValues() {
+    return algorithm().mostValues(this);
+  }
+
   /** How large the updates of a round may be. */
   public UpdateLimits limits(int round) {
     return algorithm().limits(this, round);
@@ -418,7 +423,7 @@ public record RunDefinition(
 
   /** Whether the model is evaluated after a round; before round 0 if it came with weights. */
   public boolean isEvaluated(int round) {
-    if (!algorithm().trainsNetwork()) {
+    if (!algorithm().predictsAfter(this, round)) {
       return false;
     }
     if (round < 0) {

@@ -11,6 +11,7 @@ import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.solve.Gratings;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ClientWork;
@@ -18,9 +19,11 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.privacy.FixedPoint;
@@ -79,6 +82,7 @@ class AlgorithmContractTest {
   private static final Partners PARTNERS = new Partners(LocalPartners.NAMES.toArray(String[]::new));
   private static final Map<String, Dataset> TABLES = new TreeMap<>();
   private static LocalRing ring;
+  private static Path pretrained;
 
   @TempDir private Path memory;
 
@@ -86,6 +90,7 @@ class AlgorithmContractTest {
   @BeforeAll
   static void open(LocalRing shared, @TempDir Path directory) throws IOException {
     ring = shared;
+    pretrained = Gratings.write(4, directory.resolve("gratings.onnx"));
     for (String agent : AGENTS) {
       List<String> lines = new ArrayList<>(List.of("age,dose,label"));
       for (int row = 0; row < ROWS; row++) {
@@ -151,6 +156,7 @@ class AlgorithmContractTest {
   void epsilonNeedsALimitedSensitivity() {
     assertThat(kinds("fedavg")).containsExactly(Kind.OPEN, Kind.PRIVATE);
     assertThat(kinds("statistics")).containsExactly(Kind.OPEN, Kind.PRIVATE);
+    assertThat(kinds("solve")).containsExactly(Kind.OPEN, Kind.PRIVATE);
     assertThat(kinds("dpsgd")).containsExactly(Kind.NOISY);
     assertThat(kinds("column-means")).containsExactly(Kind.values());
   }
@@ -172,22 +178,31 @@ class AlgorithmContractTest {
         .contains("```java\n" + source.substring(source.indexOf("/**")) + "```");
   }
 
-  private static TrainingRun.Builder definition(String algorithm, Kind kind) {
+  private static RunDraft draft(String algorithm, Kind kind) {
     RunDraft draft =
         new RunDraft()
             .set("algorithm=" + algorithm)
             .set(kind.setting)
             .set("agents.expected=3")
             .set("agents.quorum=3")
-            .set("agents.deadline=1h")
-            .set("data.label=label")
-            .set("data.classes=[ill, well]")
-            .set(
-                "data.columns=[{name: age, kind: number, mean: 45, deviation: 10},"
-                    + " {name: dose, kind: number, mean: 4, deviation: 2}]");
+            .set("agents.deadline=1h");
+    if (draft.solves()) {
+      return draft.set("model.file=" + pretrained);
+    }
+    draft
+        .set("data.label=label")
+        .set("data.classes=[ill, well]")
+        .set(
+            "data.columns=[{name: age, kind: number, mean: 45, deviation: 10},"
+                + " {name: dose, kind: number, mean: 4, deviation: 2}]");
     if (Algorithm.find(algorithm).orElseThrow().trainsNetwork()) {
       draft.set("model.network=logistic").set("pruning.policy=none").set("rounds=3");
     }
+    return draft;
+  }
+
+  private static TrainingRun.Builder definition(String algorithm, Kind kind) {
+    RunDraft draft = draft(algorithm, kind);
     TrainingRun.Builder run =
         (draft.isPrivate()
                 ? LocalPartners.join(
@@ -199,11 +214,12 @@ class AlgorithmContractTest {
 
   private static RunDefinition define(String algorithm, Kind kind, String name)
       throws InterruptedException {
-    return ring.define(
+    TrainingRun run =
         definition(algorithm, kind)
             .setRunId(algorithm + "-" + name)
             .setCreatedAt(Instant.now())
-            .build());
+            .build();
+    return ring.kafka().define(run, draft(algorithm, kind).weights(run));
   }
 
   private static AgentRunner start(RunDefinition run, String agent) {
@@ -211,7 +227,9 @@ class AlgorithmContractTest {
     return ring.startAgent(
         run,
         new AgentIdentity(agent, key, Consent.TRIAL, Optional.empty(), Optional.empty()),
-        TABLES.get(agent));
+        Solve.isOf(run.definition())
+            ? Gratings.images(ROWS, 4, agent.hashCode())
+            : TABLES.get(agent));
   }
 
   private static RunLog runThrough(RunDefinition run) {
@@ -247,7 +265,8 @@ class AlgorithmContractTest {
 
   /** A new reader for each round knows only the checkpoint of the one before. */
   private static void checkReaderRestarts(RunLog log) {
-    float[] checkpoint = log.run().initialParameters();
+    float[] initial = InitialModel.of(ring.kafka(), log.run());
+    float[] checkpoint = initial;
     for (RoundClosed closed : log.closed()) {
       ModelFold fold = new ModelFold(log.run(), FoldDetail.MODEL, _ -> {});
       log.masks().forEach(fold::onMask);
@@ -256,9 +275,7 @@ class AlgorithmContractTest {
       aggregates(log, closed.getRound()).forEach(fold::onAggregate);
       checkpoint = fold.checkpoint();
     }
-    assertThat(checkpoint)
-        .startsWith(last(log).parameters())
-        .isNotEqualTo(log.run().initialParameters());
+    assertThat(checkpoint).startsWith(last(log).parameters()).isNotEqualTo(initial);
   }
 
   private static List<AggregateShard> aggregates(RunLog log, int round) {

@@ -103,6 +103,7 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
                 model.data().classes(),
                 json.putObject("public")
                     .put("prunedSince", model.mask().density() < found.evaluated().getDensity())));
+    run.algorithm().remarks(run, model).forEach(card::warn);
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
     if (assessment.level() == Assessment.Level.USELESS || (assessment.isWarning() && !isBest)) {

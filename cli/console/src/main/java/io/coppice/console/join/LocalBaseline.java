@@ -8,8 +8,10 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -181,11 +183,17 @@ final class LocalBaseline {
         "Against alone: %s. Adapted against together: %s."
             .formatted(
                 Personalisation.text(found.kept().gain()),
-                Personalisation.text(found.adaptationGain())));
+                Solve.isOf(run.definition())
+                    ? "a solved model is not adapted"
+                    : Personalisation.text(found.adaptationGain())));
     return Optional.of(found.adapted().model()).filter(_ -> found.keepsAdapted());
   }
 
   private float[] alone(RunDefinition run, Dataset train) {
+    if (Solve.isOf(run.definition())) {
+      return new LinearDiscriminant(run.architecture().stack())
+          .solve(train, Personalisation.initial(log, run));
+    }
     Dataset usable = Anonymity.withoutWildValues(train);
     Datasets.Parts parts = Datasets.holdOut(usable);
     SoloTrainer trainer =

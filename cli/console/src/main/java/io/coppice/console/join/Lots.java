@@ -2,6 +2,7 @@ package io.coppice.console.join;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -20,6 +21,7 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -43,6 +45,9 @@ final class Lots {
   private final PartnerHome home;
   private final String file;
 
+  /** People by whom two selections must differ. */
+  private final int lot;
+
   /** The number of each sample, by hash. */
   private final Map<String, Integer> numbers = new LinkedHashMap<>();
 
@@ -63,7 +68,7 @@ final class Lots {
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   Lots(PartnerHome home, Dataset data) {
-    this(home, data, "samples.txt", () -> columns(data));
+    this(home, data, LOT, "samples.txt", () -> columns(data));
   }
 
   /**
@@ -74,6 +79,7 @@ final class Lots {
     this(
         home,
         data,
+        LOT,
         prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
@@ -82,9 +88,11 @@ final class Lots {
                 .toList());
   }
 
-  private Lots(PartnerHome home, Dataset data, String file, Supplier<List<String>> firstColumns) {
+  private Lots(
+      PartnerHome home, Dataset data, int lot, String file, Supplier<List<String>> firstColumns) {
     this.home = home;
     this.file = file;
+    this.lot = lot;
     List<String> lines = home.lines(file);
     this.columns =
         lines.isEmpty()
@@ -112,8 +120,35 @@ final class Lots {
               + " or delete %s if at least %d people have changed.",
           e.getMessage(),
           home.file(file),
-          LOT);
+          lot);
     }
+  }
+
+  /**
+   * A history for each class of images. Sums by class are exact, so they would show the only new
+   * image of a class, however many the other classes have got.
+   */
+  static List<Lots> byClass(PartnerHome home, Dataset labelled) {
+    return Stream.of(labelled.groupedBy(labelled::label))
+        .map(labelled::subset)
+        .map(
+            own ->
+                new Lots(
+                    home,
+                    own,
+                    Anonymity.LEAST_PEOPLE,
+                    "class-" + hash(own.className(0)) + ".txt",
+                    List::of))
+        .toList();
+  }
+
+  /** The samples that several histories allow. What one leaves out is a change for the others. */
+  static Dataset choose(List<Lots> histories, Dataset wanted) {
+    Dataset chosen = wanted;
+    for (Lots history : histories) {
+      chosen = history.choose(chosen);
+    }
+    return chosen.size() == wanted.size() ? wanted : choose(histories, chosen);
   }
 
   /** Row numbers and the date of an export change without any news about a person. */
@@ -160,16 +195,23 @@ final class Lots {
     return part(fitted, numbers(selection)::get);
   }
 
+  /** Samples that this history is not about stay. */
   private Dataset part(Dataset data, IntPredicate which) {
     return data.subset(
         IntStream.range(0, data.size())
-            .filter(i -> which.test(present.get(data.position(i))))
+            .filter(
+                i ->
+                    !present.containsKey(data.position(i))
+                        || which.test(present.get(data.position(i))))
             .toArray());
   }
 
   private BitSet numbers(Dataset data) {
     BitSet all = new BitSet();
-    IntStream.range(0, data.size()).forEach(i -> all.set(present.get(data.position(i))));
+    IntStream.of(data.positions())
+        .mapToObj(present::get)
+        .filter(Objects::nonNull)
+        .forEach(all::set);
     return all;
   }
 
@@ -185,7 +227,7 @@ final class Lots {
     }
     // New samples wait, and the same others stay out as before.
     for (BitSet earlier : used.reversed()) {
-      if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * LOT)) {
+      if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * lot)) {
         return part(wanted, earlier::get);
       }
     }
@@ -201,7 +243,7 @@ final class Lots {
 
   private boolean isAllowed(BitSet selection) {
     return used.contains(selection)
-        || used.stream().allMatch(earlier -> differ(earlier, selection, LOT));
+        || used.stream().allMatch(earlier -> differ(earlier, selection, lot));
   }
 
   private boolean differ(BitSet one, BitSet other, int people) {

@@ -11,6 +11,7 @@ import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Figures;
@@ -21,6 +22,7 @@ import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -116,8 +118,13 @@ public final class OwnData {
   private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
     if (chosen.size() < all.size()) {
       say.accept(
-          "%s uses %d of your %d samples. The others wait: at least %d people must change at once, or sums could show one."
-              .formatted(run, chosen.size(), all.size(), LEAST));
+          "%s uses %d of your %d samples. The others wait: at least %d people must change at once%s, or sums could show one."
+              .formatted(
+                  run,
+                  chosen.size(),
+                  all.size(),
+                  LEAST,
+                  all.height() > 1 ? " (for a solved head, five in a class)" : ""));
     }
   }
 
@@ -237,9 +244,12 @@ public final class OwnData {
     Dataset lot = all.choose(usable(data));
     // Statistics also count the few people whom training leaves out, so they have their own
     // history.
-    Lots ofRun =
-        new Lots(home, data, run.dataSpec(), Statistics.isOf(run) ? "counted-" : "samples-");
-    Dataset chosen = ofRun.choose(all.within(fitted, lot));
+    List<Lots> ofRun = new ArrayList<>();
+    if (Solve.isOf(run.definition())) {
+      ofRun.addAll(Lots.byClass(home, usable(data)));
+    }
+    ofRun.add(new Lots(home, data, run.dataSpec(), Statistics.isOf(run) ? "counted-" : "samples-"));
+    Dataset chosen = Lots.choose(ofRun, all.within(fitted, lot));
     tellWaiting("Run " + run.id(), chosen, Statistics.isOf(run) ? usable(data) : fitted, say);
     if (Statistics.isOf(run)) {
       ValueGroup.leftOut(chosen, run.dataSpec(), true)
@@ -247,7 +257,7 @@ public final class OwnData {
     }
     if (Statistics.isOf(run) ? chosen.people() >= LEAST : mayTrain(run, data, chosen, say)) {
       all.remember(lot); // otherwise the agent stays away
-      ofRun.remember(chosen);
+      ofRun.forEach(history -> history.remember(chosen));
     }
     return chosen;
   }

@@ -106,6 +106,7 @@ public final class ResultCommand extends Subcommand {
           Figures.decimals(model.mask().density(), 4));
       out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);
+      run.algorithm().remarks(run, model).forEach(out::println);
       score.ifPresent(text -> out.printf("On %s, only for you: %s.%n", data, text));
       assess(view);
     }

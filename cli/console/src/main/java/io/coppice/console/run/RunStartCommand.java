@@ -232,7 +232,7 @@ final class RunStartCommand extends Subcommand {
     RunDraft suited = DataDefaults.of(draft, own, proposed);
     if (DataDefaults.exist(own, samples)) {
       choices =
-          DataDefaults.training(draft, own, samples, ofAgent).stream()
+          DataDefaults.training(suited, own, samples, ofAgent).stream()
               .filter(choice -> DataDefaults.isOpen(choice, draft))
               .toList();
       for (Choice choice : choices) {

@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -61,6 +62,29 @@ class LotsTest {
     Set<Long> first = use(IntStream.range(0, 100));
     assertThat(use(IntStream.range(-49, 100))).isEqualTo(first);
     assertThat(use(IntStream.range(-49, 101))).hasSize(150);
+  }
+
+  @Test
+  void theOnlyNewImageOfAClassWaits() {
+    Dataset digits = Datasets.open(Repository.file("data/mnist"), Split.TEST);
+    BiFunction<Integer, Integer, IntStream> some =
+        (label, count) ->
+            IntStream.range(0, digits.size()).filter(i -> digits.label(i) == label).limit(count);
+    BiFunction<Integer, Integer, Integer> used =
+        (zeros, ones) -> {
+          Dataset data =
+              digits.subset(IntStream.concat(some.apply(0, zeros), some.apply(1, ones)).toArray());
+          List<Lots> histories = new ArrayList<>(Lots.byClass(home(), data));
+          histories.add(new Lots(home(), data));
+          Dataset chosen = Lots.choose(histories, data);
+          histories.forEach(history -> history.remember(chosen));
+          return chosen.size();
+        };
+
+    assertThat(used.apply(10, 40)).isEqualTo(50);
+    assertThat(used.apply(11, 89)).as("without it, 49 are no lot").isEqualTo(50);
+    assertThat(used.apply(11, 90)).isEqualTo(100);
+    assertThat(used.apply(15, 135)).isEqualTo(150);
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
@@ -79,7 +80,9 @@ public record Demo(
     data.prepare("--dir", directory, openLogFile);
     DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(w -> say("%s", w));
     data.notes(run.build()).forEach(note -> say("%s", note));
-    if (run.getTraining().getWeights() == UpdateWeights.EQUAL && !draft.isPrivate()) {
+    if (run.getTraining().getWeights() == UpdateWeights.EQUAL
+        && !draft.isPrivate()
+        && !draft.solves()) {
       warnOfFewSamples(shares, run.getTraining().getBatchSize());
     }
     DataDefaults.explain(data.choices(), draft, out);
@@ -160,11 +163,14 @@ public record Demo(
       federation.train(view, shares, data.link(), out);
       Summary summary = Summary.of(view);
       summary.print(view, out);
-      printFileSize(log, defined);
+      describeModel(log, defined);
       verify(log, defined);
       ObjectNode json = summary.json(view, data.toString());
       if (!data.trainBySite().isEmpty()) {
-        say("%nEach site adapts the model to its data, and trains alone for comparison ...");
+        say(
+            Solve.isOf(defined.definition())
+                ? "%nEach site solves a head alone, for comparison. A solved model is not adapted ..."
+                : "%nEach site adapts the model to its data, and trains alone for comparison ...");
         SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
         sites.print(out);
         json.set("sites", sites.json());
@@ -196,8 +202,9 @@ public record Demo(
     }
   }
 
-  private void printFileSize(Log log, RunDefinition run) {
+  private void describeModel(Log log, RunDefinition run) {
     TrainedModel model = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());
+    run.algorithm().remarks(run, model).forEach(out::println);
     try {
       TrainedModel compact = CompactModel.of(model);
       say(

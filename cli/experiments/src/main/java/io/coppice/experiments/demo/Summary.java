@@ -105,6 +105,12 @@ record Summary(
     verdict.flatMap(Verdict::recall).ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));
+    if (view.run().hasExactSums()) { // FedAvg would need far more rounds
+      out.printf(
+          "All agents together sent %s and read %s, in %s.%n",
+          bytes(bytesUp), bytes(bytesDown), clock(seconds));
+      return;
+    }
     out.printf("%n%-28s %14s %14s %8s%n", "", "this run", "FedAvg", "ratio");
 
     row(out, "sent by agents", bytesUp, conventional.bytesUp);

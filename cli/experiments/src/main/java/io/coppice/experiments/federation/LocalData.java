@@ -159,16 +159,19 @@ public final class LocalData {
             || found.target().isPresent()
             || 2 * groups <= found.size();
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
-    this.partitioner = UserError.reading("--partition", () -> Partitioners.parse(partition));
+    Partitioner named = UserError.reading("--partition", () -> Partitioners.parse(partition));
+    boolean needsMinimum = draft.isPrivate() && !draft.hasDifferentialPrivacy();
+    this.partitioner = needsMinimum ? named.withAtLeast(Consent.LEAST_SAMPLES) : named;
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));
     this.sites = new Sites(UserError.reading("--partition", () -> partitioner.sites(train)));
+    this.proposal = UserError.reading("--data", train::proposal);
     this.choices =
         Stream.concat(
                 hasDefaults ? choices(parts, draft).stream() : sites.agents().stream(),
                 sites.weights(draft).stream())
             .filter(choice -> DataDefaults.isOpen(choice, draft))
             .toList();
-    this.proposal = UserError.reading("--data", train::proposal);
+
     this.notes =
         Stream.concat(parts.notes().stream(), proposal.notes().stream())
             .collect(Collectors.toCollection(ArrayList::new));
@@ -187,7 +190,9 @@ public final class LocalData {
     int count = expected.matches("[1-9]\\d{0,8}") ? Integer.parseInt(expected) : 1;
     return Stream.concat(
             Stream.of(agents),
-            DataDefaults.training(draft, train, rows, train.size() / count).stream())
+            DataDefaults.training(
+                DataDefaults.of(draft, train, proposal.spec()), train, rows, train.size() / count)
+                .stream())
         .toList();
   }
 

@@ -144,6 +144,24 @@ public final class Network implements AutoCloseable {
     compute(images, logits, false);
   }
 
+  /**
+   * What a convolution or a linear layer has read in the last batch.
+   *
+   * @return {@code [batch, channels, height, width]}, row-major
+   * @throws java.util.NoSuchElementException if there is no such layer
+   */
+  public float[] input(String layer) {
+    FeatureMaps maps =
+        leaves.stream()
+            .filter(leaf -> leaf instanceof WeightedLayer own && own.name().equals(layer))
+            .findFirst()
+            .orElseThrow()
+            .in();
+    float[] values = new float[batch * maps.shape().size()];
+    maps.exportSamples(values);
+    return values;
+  }
+
   private void compute(float[] images, float[] logits, boolean inTraining) {
     layers.in().importSamples(images);
     layers.forward(inTraining);

@@ -38,6 +38,10 @@ abstract class WeightedLayer extends Layer {
     this.biasGradients = new float[bias.length];
   }
 
+  final String name() {
+    return weight.layer();
+  }
+
   final Kernels kernels() {
     return builder.kernels().get();
   }

@@ -20,6 +20,9 @@ import java.util.stream.Stream;
  */
 public final class Backbone {
 
+  /** Metadata of networks whose head is from {@link #withHead}. */
+  static final String HEAD = "coppice.head";
+
   private static final Set<String> ENDINGS = Set.of("Softmax", "LogSoftmax", "Sigmoid");
   private static final Set<String> MOVES =
       Set.of(
@@ -62,6 +65,11 @@ public final class Backbone {
   public boolean hasClasses(int classes) {
     Shape output = whole.output().maps();
     return output.positions() == 1 && Math.max(2, output.size()) == classes;
+  }
+
+  /** Whether the network has got its head from {@link #withHead}. */
+  public boolean hasAddedHead() {
+    return file.getMetadataPropsList().stream().anyMatch(entry -> entry.getKey().equals(HEAD));
   }
 
   /** Whether {@link #withHead} replaces a layer. Otherwise it adds one. */
@@ -138,6 +146,9 @@ public final class Backbone {
                 headWeights(classes, maps.channels())))
         .addInitializer(Protos.tensor(head + ".bias", List.of(classes), new float[classes]))
         .setOutput(0, Protos.batch(logits, DataType.FLOAT_VALUE, List.of(classes)));
+    if (!hasAddedHead()) {
+      model.addMetadataPropsBuilder().setKey(HEAD).setValue("added");
+    }
     return OnnxNetwork.of(model.build());
   }
 

@@ -69,7 +69,7 @@ final class StoredGraph {
         .setIrVersion(Math.max(file.getIrVersion(), LEAST_FORMAT))
         .addAllMetadataProps(
             file.getMetadataPropsList().stream()
-                .filter(entry -> entry.getKey().equals(OnnxNetwork.SOURCE))
+                .filter(entry -> Set.of(OnnxNetwork.SOURCE, Backbone.HEAD).contains(entry.getKey()))
                 .toList())
         .addOpsetImport(OperatorSetIdProto.newBuilder().setVersion(graph.operatorSet()))
         .setGraph(proto)

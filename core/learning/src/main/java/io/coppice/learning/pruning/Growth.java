@@ -19,7 +19,7 @@ public final class Growth {
   private static final int NEW_PERCENT = 30;
 
   /** Replaces 0 in an active weight. It is too small to change an answer. */
-  private static final float ACTIVE_ZERO = 0x1p-40f;
+  public static final float ACTIVE_ZERO = 0x1p-40f;
 
   private Growth() {}
 

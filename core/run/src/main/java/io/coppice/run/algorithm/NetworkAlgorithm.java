@@ -4,18 +4,24 @@ import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.InitialParameters;
+import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.UpdateShape;
+import io.coppice.run.settings.Consent;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
+import java.util.Optional;
+import java.util.function.IntConsumer;
 
 /**
- * Trains a network. An update is a change of its active parameters, and the server's optimiser
- * follows their mean.
+ * Trains a network. By default, an update is a change of its active parameters, and the server's
+ * optimiser follows their mean.
  */
 public abstract class NetworkAlgorithm implements Algorithm {
 
@@ -56,6 +62,20 @@ public abstract class NetworkAlgorithm implements Algorithm {
   public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
     return new UpdateShape(
         run.shards(), mask.getActiveParameters(), run.uploadsIn(round) ? run.layout().size() : 0);
+  }
+
+  /** Noise protects against any scaling, and would not hide a refusal. */
+  @Override
+  public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
+    AgentData fitted = Algorithm.super.prepare(run, data, checkPeople);
+    Optional<String> fault =
+        run.isPrivate() && !run.hasDifferentialPrivacy()
+            ? Consent.scalingFault(fitted.train(), run.definition())
+            : Optional.empty();
+    if (fault.isPresent()) {
+      throw new RefusedException(AbsenceReason.DATA, fault.get());
+    }
+    return fitted;
   }
 
   @Override

@@ -1,11 +1,15 @@
 package io.coppice.run.draft;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
@@ -172,9 +176,13 @@ public final class Continuation {
    * A copy of a draft with the settings of an earlier run as defaults.
    *
    * @param inCoalition whether a coalition names the partners of private runs
+   * @throws IllegalArgumentException if the draft would ruin the model
    */
   public static RunDraft settings(RunDraft draft, RunDefinition earlier, boolean inCoalition) {
     TrainingRun run = earlier.definition();
+    checkArgument(
+        !Solve.isOf(run) || draft.algorithm().isEmpty() || draft.solves(),
+        "gradient steps would ruin its solved head");
     RunDraft next = draft.orElse(PRIVACY, String.valueOf(earlier.isPrivate()));
     String policy = policy(draft, run);
     List<String> dropped = new ArrayList<>(List.of("model.(file|classes)|pruning.initial.*"));
@@ -220,7 +228,8 @@ public final class Continuation {
   private static String policy(RunDraft draft, TrainingRun earlier) {
     boolean cuts = draft.text(COST).isPresent() || isCut(earlier);
     String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
-    return draft.text(POLICY).orElse(hasDensity(draft) ? "prunefl" : usual);
+    String further = Solve.isOf(earlier) ? Surgeon.NAME : "prunefl";
+    return draft.text(POLICY).orElse(hasDensity(draft) ? further : usual);
   }
 
   static boolean hasDensity(RunDraft draft) {

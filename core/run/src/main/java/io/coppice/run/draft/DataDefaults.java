@@ -122,7 +122,6 @@ public final class DataDefaults {
         && Math.max(size.height(), size.width()) >= PHOTO
         && wanted.map(MobileNet::takes).orElse(true)
         && data.target().or(() -> draft.data("target").target()).isEmpty()
-        && !draft.hasDifferentialPrivacy()
         && trainsNetwork(draft);
   }
 
@@ -322,7 +321,7 @@ public final class DataDefaults {
   }
 
   /** The layers of the user's file, to ask about its input. It may lack a head. */
-  private static Optional<LayerStack> layers(RunDraft draft) {
+  static Optional<LayerStack> layers(RunDraft draft) {
     return Pretrained.file(draft)
         .map(own -> UserError.reading("--model", () -> own.withHead(2).architecture()))
         .or(() -> onnxFile(draft).map(DataDefaults::network))
@@ -369,11 +368,15 @@ public final class DataDefaults {
   /**
    * How to train on a table, or on few images.
    *
+   * @param draft from {@link #of}
    * @param data gives the network
    * @param rows of all agents
    * @param ofAgent rows of each agent
    */
   public static List<Choice> training(RunDraft draft, Dataset data, int rows, int ofAgent) {
+    if (draft.solves()) {
+      return List.of();
+    }
     int batch =
         ofAgent < 100
             ? Math.clamp(data.size(), 1, 10)
@@ -456,7 +459,7 @@ public final class DataDefaults {
   public static void explain(List<Choice> choices, RunDraft draft, PrintWriter out) {
     explain("Chosen for this data; options change it", choices, 21, out);
     explain(
-        "Follows from " + draft.text(Settings.ALGORITHM).orElse(Settings.EPSILON),
+        "Follows from " + draft.algorithm().orElse(Settings.EPSILON),
         draft.algorithmChoices(),
         29,
         out);

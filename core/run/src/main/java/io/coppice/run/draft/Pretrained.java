@@ -7,6 +7,7 @@ import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.run.relay.CachedFile;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
@@ -44,6 +45,17 @@ final class Pretrained {
   /** The user's network, if its outputs are not the draft's classes. */
   static Optional<Backbone> unfitFile(RunDraft draft) {
     return file(draft).filter(network -> isUnfit(network, draft));
+  }
+
+  /** Whether the user's network is the result of a run that gave it a new head. */
+  static boolean isSolved(RunDraft draft) {
+    return file(draft).filter(Backbone::hasAddedHead).isPresent();
+  }
+
+  /** Whether the user's network has no channels to cut, or has lost them in an earlier run. */
+  static boolean staysWhole(RunDraft draft) {
+    return (isSolved(draft) && !Continuation.hasDensity(draft))
+        || DataDefaults.layers(draft).map(ChannelSurgeon::layers).filter(List::isEmpty).isPresent();
   }
 
   private static boolean isUnfit(Backbone network, RunDraft draft) {
@@ -128,5 +140,19 @@ final class Pretrained {
                         draft.data().scaling().equals(PixelScaling.IMAGENET)
                             ? " Pixels are scaled as for ImageNet; data.means and data.deviations change that."
                             : ""));
+  }
+
+  /** Says how much of the user's network a cut cannot reach. */
+  static Optional<String> wholeLayers(RunDraft draft) {
+    return DataDefaults.layers(draft)
+        .filter(_ -> draft.solves() && !isSolved(draft))
+        .map(
+            stack ->
+                "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions that alone read %d to %,d channels. All other channels stay whole."
+                    .formatted(
+                        ChannelSurgeon.layers(stack).size(),
+                        stack.layout().prunable().size(),
+                        ChannelSurgeon.NARROWEST,
+                        ChannelSurgeon.WIDEST));
   }
 }

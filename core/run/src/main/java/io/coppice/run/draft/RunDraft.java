@@ -11,6 +11,7 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Inheritance;
@@ -280,13 +281,34 @@ public final class RunDraft {
         .orElse(inherited.containsKey(Settings.EPSILON));
   }
 
+  /** The algorithm that the user, the network or an earlier run has chosen. */
+  public Optional<String> algorithm() {
+    return chosen(Settings.ALGORITHM)
+        .or(() -> Optional.ofNullable((String) inherited.get(Settings.ALGORITHM)))
+        .or(() -> Optional.of(Solve.NAME).filter(_ -> hasNewHead() || Pretrained.isSolved(this)));
+  }
+
+  /** Whether the run solves a head instead of training. */
+  public boolean solves() {
+    return algorithm().equals(Optional.of(Solve.NAME));
+  }
+
   /** The settings that follow from the algorithm, because nothing else decides them. */
   public List<Choice> algorithmChoices() {
     Algorithm algorithm =
-        text(Settings.ALGORITHM)
+        algorithm()
             .flatMap(Algorithm::find)
             .orElseGet(() -> Algorithm.byDefault(hasDifferentialPrivacy()));
+    Optional<Choice> whole =
+        solves() && Pretrained.staysWhole(this)
+            ? Optional.of(
+                new Choice(
+                    POLICY,
+                    RunDefinition.NO_PRUNING,
+                    "the network has no channels to spare, so it stays whole"))
+            : Optional.empty();
     return algorithm.defaults().stream()
+        .map(choice -> whole.filter(other -> other.key().equals(choice.key())).orElse(choice))
         .filter(choice -> !given.containsKey(choice.key()))
         .filter(
             choice -> !defaults.containsKey(choice.key()) && !inherited.containsKey(choice.key()))
@@ -334,7 +356,9 @@ public final class RunDraft {
 
   /** What a person should know about a {@linkplain #hasNewHead new head}, in sentences. */
   public Optional<String> aboutNetwork() {
-    return Pretrained.note(this);
+    return Stream.of(Pretrained.note(this), Pretrained.wholeLayers(this))
+        .flatMap(Optional::stream)
+        .reduce((one, more) -> one + " " + more);
   }
 
   /** The run id that the user gave. */
@@ -368,6 +392,7 @@ public final class RunDraft {
                       "%spruning.policy %s does not use %s."
                           .formatted(start(key), policy.name(), key)));
     }
+    checkSteps(found);
     if (found.isEmpty()) {
       Settings.completeScaling(run);
       schedule(run, policy, source, found);
@@ -428,6 +453,8 @@ public final class RunDraft {
     if (given.containsKey("encoding.delta") || given.containsKey("encoding.aggregate")) {
       chosen.put(Settings.BITS, "0");
     }
+    algorithm().ifPresent(name -> chosen.put(Settings.ALGORITHM, name));
+    run.getPruning().setPolicy(text(POLICY).orElse(chosen.get(POLICY))); // rounds may depend on it
     Set<String> read = new HashSet<>();
     for (Setting setting : Settings.ALL) {
       if (setting.key().startsWith(DATA)) {
@@ -483,6 +510,7 @@ public final class RunDraft {
             || Continuation.hasDensity(this);
     return !isChosen
         && !isCut
+        && !solves()
         && FineTuning.suits(run)
         && (keepsTask || FineTuning.isExported(run));
   }
@@ -571,6 +599,24 @@ public final class RunDraft {
   private static boolean isForeign(MaskPolicy policy, String key) {
     return MaskPolicy.SPECIAL_SETTINGS.stream().anyMatch(key::startsWith)
         && policy.settings().stream().noneMatch(key::startsWith);
+  }
+
+  /** Gradient steps and a solved head rule each other out. */
+  private void checkSteps(List<String> found) {
+    if (solves()) {
+      given.keySet().stream()
+          .filter(key -> key.startsWith("training."))
+          .findFirst()
+          .ifPresent(
+              key ->
+                  found.add(
+                      "%sAlgorithm solve takes no gradient steps; leave %s out. %s"
+                          .formatted(start(key), given.get(key).name(), Solve.OTHERWISE)));
+    } else if (Pretrained.isSolved(this) && !hasNewHead()) {
+      found.add(
+          start(Settings.ALGORITHM)
+              + "Gradient steps would ruin the solved head of model.file; leave algorithm out.");
+    }
   }
 
   /** Lets the policy check the settings and plan its decisions. */

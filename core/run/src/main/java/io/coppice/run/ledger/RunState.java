@@ -520,7 +520,7 @@ public final class RunState {
         "encoding",
         "The run's encoding is %s.",
         run.aggregateEncoding(ShardKind.DELTA));
-    int most = run.shards().count(run.layout().size());
+    int most = run.shards().count(run.mostValues());
     expect(
         closed.getDeltaShards() >= 1
             && closed.getDeltaShards() <= most

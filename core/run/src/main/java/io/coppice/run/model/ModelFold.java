@@ -276,7 +276,7 @@ public final class ModelFold {
 
     boolean skips = limit.skips(nextRound, values);
     float[] delta = decides ? new float[parameters.length] : null;
-    if (decides && !skips) {
+    if (decides && !skips && !run.hasExactSums()) {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;

@@ -11,7 +11,7 @@ import java.util.Optional;
  *
  * @param mask the round's mask
  * @param before the model before the round; pruned parameters have their last value
- * @param delta the mean of the updates; 0 for pruned parameters
+ * @param delta the mean of the updates; 0 for pruned parameters, and with exact sums
  * @param parameters the model after the round
  * @param upload sum of the agents' importance; null if the run needs none
  * @param probe losses that agents reported; empty if none did

@@ -6,11 +6,11 @@ import static io.coppice.learning.Preconditions.unless;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.nn.LayerStack;
-import io.coppice.run.Algorithm;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.List;
@@ -102,7 +102,7 @@ public record Consent(Optional<String> definition, int samples) {
               .formatted(run.getRunId(), run.getRunId(), digest.substring(0, LEAST_DIGITS)));
     }
     int used =
-        !Algorithm.of(run).trainsNetwork()
+        run.getEncoding().getAggregate() == TensorEncoding.INT64 // exact sums are over all samples
             ? samples
             : run.getTraining().getLocalSteps() * run.getTraining().getBatchSize();
     return Rules.refusal(run)

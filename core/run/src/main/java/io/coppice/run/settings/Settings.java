@@ -77,7 +77,7 @@ public final class Settings {
           Setting.optional(
               ALGORITHM,
               algorithms(),
-              "fedavg; dpsgd with privacy.epsilon",
+              "fedavg; dpsgd with privacy.epsilon; solve with a pretrained network",
               "What the run computes (docs/algorithms.md)"),
           Setting.of(
               "seed",
@@ -334,10 +334,11 @@ public final class Settings {
           Setting.optional(
                   "pruning.density",
                   FRACTION,
-                  "none",
+                  "none; 0.6 with surgeon",
                   "Density that the policy aims for; with prunefl, max-density moves there by the"
                       + " last round")
-              .in("pruning.targetDensity"),
+              .in("pruning.targetDensity")
+              .otherwise(run -> run.getPruning().getPolicy().equals("surgeon") ? "0.6" : null),
           Setting.of(
                   "pruning.target-cost",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),

@@ -10,11 +10,13 @@ import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.training.Scores;
 import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.user.CoppiceVersion;
@@ -92,6 +94,15 @@ public record Personalisation(
     if (parts.test().size() == 0) {
       throw new DataFormatException("The samples are too few to hold some out.");
     }
+    if (Solve.isOf(run.definition())) {
+      return solved(
+          run,
+          common,
+          initial,
+          test.isPresent() ? all : parts.train(),
+          test.map(run::fit).orElse(parts.test()),
+          test.isPresent());
+    }
     Mask full = Mask.full(run.layout());
     float[] together = common.parameters();
     SoloTrainer adapting =
@@ -131,6 +142,31 @@ public record Personalisation(
         adapts);
   }
 
+  /** Gradient steps would ruin a solved head, so the common model stays as it is. */
+  private static Personalisation solved(
+      RunDefinition run,
+      TrainedModel common,
+      float[] initial,
+      Dataset train,
+      Dataset tested,
+      boolean isUnseen) {
+    Scores scores = new Scores(tested, run.architecture(), run.loss());
+    float[] alone = new LinearDiscriminant(run.architecture().stack()).solve(train, initial);
+    float[] ofAlone = scores.outputs(alone, Mask.full(run.layout()));
+    float[] ofTogether = scores.outputs(common.parameters(), common.mask());
+    Candidate together =
+        new Candidate(common, scores.of(ofTogether), scores.gain(ofTogether, ofAlone));
+    return new Personalisation(
+        scores.metric(),
+        tested.size(),
+        isUnseen,
+        scores.of(ofAlone),
+        together,
+        new Candidate(common, Double.NaN, Optional.empty()),
+        Optional.empty(),
+        false);
+  }
+
   /**
    * The same, but a clear difference in the scores decides. The held-out fifth favours the common
    * model, which has trained on it. The kept score is then no longer unbiased.
@@ -162,7 +198,9 @@ public record Personalisation(
 
   /** The parameters that a partner alone would start from: none that others have trained. */
   public static float[] initial(Log log, RunDefinition run) {
-    return run.continuesFrom().isPresent() ? run.initialParameters() : InitialModel.of(log, run);
+    return run.continuesFrom().isPresent() && !Solve.isOf(run.definition())
+        ? run.initialParameters()
+        : InitialModel.of(log, run);
   }
 
   /**

@@ -10,6 +10,8 @@ import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
@@ -97,6 +99,51 @@ class PretrainedTest {
     assertThat(run.getData().getMeans()).isEqualTo(PixelScaling.IMAGENET.means());
     assertThat(draft.weights(run).apply(1)).isNotEmpty();
     assertThat(draft.aboutNetwork().orElseThrow()).contains("is replaced by a new head for 3");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "training.learning-rate=0.1, takes no gradient steps",
+    "rounds=50, solve needs 1",
+    "pruning.policy=prunefl, must be surgeon or none"
+  })
+  void aNewHeadIsSolvedAndNotTrained(String setting, String sentence) throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, 3);
+    assertThat(draft.complete().getAlgorithm()).isEqualTo("solve");
+    assertThat(draft.aboutNetwork().orElseThrow()).contains("can cut the inputs of 0 of");
+
+    assertThatThrownBy(draft.set(setting)::complete)
+        .hasMessageContainingAll(sentence, "--model lenet5");
+  }
+
+  @Test
+  void gradientStepsNeverReachASolvedHead() throws IOException {
+    RunDefinition first =
+        RunDefinition.of(
+            suited(new RunDraft().set("model.file=" + RESNET), 64, 3).complete().build(), 0);
+    Path exported = directory.resolve("solved.onnx");
+    OnnxFile.write(
+        new TrainedModel(
+            "first",
+            0,
+            0,
+            first.architecture(),
+            first.loss(),
+            first.dataSpec(),
+            Mask.full(first.layout()),
+            first.initialParameters(),
+            "",
+            List.of()),
+        "test",
+        exported);
+    RunDraft ofFile = DataDefaults.ofModel(new RunDraft().set("model.file=" + exported));
+
+    assertThat(ofFile.complete().getAlgorithm()).isEqualTo("solve");
+    assertThatThrownBy(ofFile.set("algorithm=fedavg")::complete).hasMessageContaining("would ruin");
+    assertThat(Continuation.settings(new RunDraft(), first, false).solves()).isTrue();
+    assertThatThrownBy(
+            () -> Continuation.settings(new RunDraft().set("algorithm=fedavg"), first, false))
+        .hasMessageContaining("would ruin");
   }
 
   @Test

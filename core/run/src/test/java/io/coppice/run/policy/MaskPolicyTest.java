@@ -42,6 +42,7 @@ class MaskPolicyTest {
             "random-sparse", // the example of docs/policies.md
             "reinit",
             "snip",
+            "surgeon",
             "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
         .hasMessageStartingWith("There is no pruning policy 'magic'; choose from iterative, ");

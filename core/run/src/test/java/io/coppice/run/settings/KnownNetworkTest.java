@@ -102,6 +102,6 @@ class KnownNetworkTest {
     ByteBuffer head = model.getTensors().reversed().get(1).getSha256();
 
     assertThat(Digests.brief(ContentDigest.ofValues("Test", model.getOnnx(), head)))
-        .isEqualTo("cf9fce2e796d050c");
+        .isEqualTo("0a784fdb1a95c0c3");
   }
 }

@@ -16,12 +16,11 @@ import java.util.stream.IntStream;
  * agents (Hsu, Qi, Brown: Measuring the Effects of Non-Identical Data Distribution for Federated
  * Visual Classification, 2019, in the class-wise form of Li et al.: Federated Learning on Non-IID
  * Data Silos, 2022). With a small alpha an agent sees few classes, with a large one all agents see
- * about the same. Repeated until every agent has at least 10 samples.
+ * about the same. Repeated until every agent has enough samples.
  */
-record DirichletPartitioner(double alpha) implements Partitioner {
+record DirichletPartitioner(double alpha, int least) implements Partitioner {
 
-  private static final int LEAST_SAMPLES = 10;
-  private static final int ATTEMPTS = 1000;
+  private static final int ATTEMPTS = 10_000;
 
   DirichletPartitioner {
     checkArgument(
@@ -30,14 +29,23 @@ record DirichletPartitioner(double alpha) implements Partitioner {
         alpha);
   }
 
+  DirichletPartitioner(double alpha) {
+    this(alpha, 10);
+  }
+
+  @Override
+  public Partitioner withAtLeast(int samples) {
+    return new DirichletPartitioner(alpha, samples);
+  }
+
   @Override
   public int[][] split(Dataset data, int agents, long seed) {
     Partitioners.checkAgents(data, agents);
-    if ((long) LEAST_SAMPLES * agents <= data.size()) {
+    if ((long) least * agents <= data.size()) {
       List<List<int[]>> classes = Partitioners.byClass(data);
       for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
         int[][] shares = draw(classes, agents, new SplitMix64(SplitMix64.seed(seed, attempt)));
-        if (Arrays.stream(shares).allMatch(share -> share.length >= LEAST_SAMPLES)) {
+        if (Arrays.stream(shares).allMatch(share -> share.length >= least)) {
           return shares;
         }
       }
@@ -45,7 +53,7 @@ record DirichletPartitioner(double alpha) implements Partitioner {
     throw illegal(
         "dirichlet:%s cannot give each of %d agents at least %d of %d samples: use a larger"
             + " alpha or fewer agents.",
-        alpha, agents, LEAST_SAMPLES, data.size());
+        alpha, agents, least, data.size());
   }
 
   private int[][] draw(List<List<int[]>> classes, int agents, SplitMix64 random) {

@@ -37,4 +37,9 @@ public interface Partitioner {
   default Map<String, int[]> sites(Dataset data) {
     return Map.of();
   }
+
+  /** The same, but shares of random size have at least so many samples. */
+  default Partitioner withAtLeast(int samples) {
+    return this;
+  }
 }

@@ -4,17 +4,12 @@ import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Problems;
-import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
-import io.coppice.run.settings.Consent;
-import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
-import java.util.Optional;
-import java.util.function.IntConsumer;
 
 /** Federated averaging: each agent takes some SGD steps, and sends the change of its model. */
 public final class FedAvg extends NetworkAlgorithm {
@@ -49,17 +44,6 @@ public final class FedAvg extends NetworkAlgorithm {
         RunDefinition.isProposal(round) ? run.definition().getInitialPruning().getSamples() : usual,
         MOST_GRADIENT * path,
         Double.POSITIVE_INFINITY);
-  }
-
-  @Override
-  public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
-    AgentData fitted = super.prepare(run, data, checkPeople);
-    Optional<String> fault =
-        run.isPrivate() ? Consent.scalingFault(fitted.train(), run.definition()) : Optional.empty();
-    if (fault.isPresent()) {
-      throw new RefusedException(AbsenceReason.DATA, fault.get());
-    }
-    return fitted;
   }
 
   @Override

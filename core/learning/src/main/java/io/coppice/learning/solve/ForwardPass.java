@@ -1,0 +1,51 @@
+package io.coppice.learning.solve;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.engine.Network;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.LayerStack;
+
+/** Runs images through a network one by one, and shows what its layers read. Not thread-safe. */
+final class ForwardPass implements AutoCloseable {
+
+  private final Network network;
+  private final int width;
+  private final float[] image;
+  private final float[] logits;
+
+  ForwardPass(LayerStack stack, float[] parameters, Mask mask) {
+    network = Network.forInference(stack, 1, KernelPolicy.USUAL);
+    network.load(parameters, mask);
+    width = stack.input().width();
+    image = new float[stack.input().size()];
+    logits = new float[network.outputs()];
+  }
+
+  void run(Dataset images, int index) {
+    images.copySample(index, image, 0);
+    network.infer(image, logits);
+  }
+
+  /** Runs the last image again, with left and right exchanged. */
+  void runMirrored() {
+    float[] original = image.clone();
+    for (int row = 0; row < image.length; row += width) {
+      for (int x = 0; x < width; x++) {
+        image[row + x] = original[row + width - 1 - x];
+      }
+    }
+    network.infer(image, logits);
+  }
+
+  /** What a layer has read, as {@code [channel, row, column]}. */
+  float[] input(ParameterTensor weight) {
+    return network.input(weight.layer());
+  }
+
+  @Override
+  public void close() {
+    network.close();
+  }
+}

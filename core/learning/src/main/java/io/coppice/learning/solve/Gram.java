@@ -1,0 +1,106 @@
+package io.coppice.learning.solve;
+
+import java.nio.DoubleBuffer;
+import java.util.Arrays;
+import java.util.stream.IntStream;
+
+/** A Gram matrix: the sum of x xᵀ over vectors x. It is stored as its lower triangle, by rows. */
+final class Gram {
+
+  private final double[][] rows;
+
+  Gram(int size) {
+    rows = IntStream.rangeClosed(1, size).mapToObj(double[]::new).toArray(double[][]::new);
+  }
+
+  /** Values in the triangle. */
+  static int length(int size) {
+    return size * (size + 1) / 2;
+  }
+
+  void add(double[] vector, double weight) {
+    for (int i = 0; i < rows.length; i++) {
+      addScaled(rows[i], weight * vector[i], vector);
+    }
+  }
+
+  void write(DoubleBuffer out) {
+    Arrays.stream(rows).forEach(out::put);
+  }
+
+  /** The whole matrix of the next triangle. */
+  static double[][] read(DoubleBuffer in, int size) {
+    double[][] matrix = new double[size][size];
+    for (int i = 0; i < size; i++) {
+      for (int j = 0; j <= i; j++) {
+        matrix[i][j] = in.get();
+        matrix[j][i] = matrix[i][j];
+      }
+    }
+    return matrix;
+  }
+
+  /**
+   * The inverse of a part of a matrix, by Gauss-Jordan elimination. A library could change the
+   * order of its operations, and old logs would no longer verify.
+   *
+   * @param used the rows and columns of the part; all others of the result are 0
+   * @param ridge this share of the part's mean diagonal is added to its diagonal
+   * @throws ArithmeticException if the part is not positive definite
+   */
+  static double[][] inverse(double[][] matrix, int[] used, double ridge) {
+    double trace = 0;
+    for (int i : used) {
+      trace += matrix[i][i];
+    }
+    double[][] inverse = new double[matrix.length][matrix.length];
+    for (int i : used) {
+      for (int j : used) {
+        inverse[i][j] = matrix[i][j];
+      }
+      inverse[i][i] += ridge * trace / used.length;
+    }
+    for (int i : used) {
+      eliminate(inverse, i);
+    }
+    return inverse;
+  }
+
+  private static void eliminate(double[][] matrix, int index) {
+    double[] row = matrix[index];
+    double pivot = row[index];
+    if (!(pivot > 0)) {
+      throw new ArithmeticException("The matrix is not positive definite.");
+    }
+    row[index] = 1;
+    Arrays.setAll(row, j -> row[j] / pivot);
+    for (int i = 0; i < matrix.length; i++) {
+      if (i != index) {
+        double factor = matrix[i][index];
+        matrix[i][index] = 0;
+        addScaled(matrix[i], -factor, row);
+      }
+    }
+  }
+
+  /** Adds a multiple of a vector, which may be longer than the target. */
+  static void addScaled(double[] target, double factor, double[] vector) {
+    if (factor != 0) { // a ReLU makes many zeros
+      for (int i = 0; i < target.length; i++) {
+        target[i] += factor * vector[i];
+      }
+    }
+  }
+
+  static double[] times(double[][] matrix, double[] vector) {
+    return Arrays.stream(matrix).mapToDouble(row -> dot(row, vector)).toArray();
+  }
+
+  static double dot(double[] one, double[] other) {
+    double sum = 0;
+    for (int i = 0; i < one.length; i++) {
+      sum += one[i] * other[i];
+    }
+    return sum;
+  }
+}

@@ -1,0 +1,222 @@
+package io.coppice.learning.solve;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.learning.Preconditions.illegal;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.model.ParameterTensor.Role;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.pruning.CompactStack;
+import io.coppice.learning.pruning.Growth;
+import java.nio.DoubleBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * Solves the head of a network by linear discriminant analysis with shrinkage (Friedman, 1989). The
+ * head is the last layer, and the features are what it reads.
+ */
+/*
+ * The sums are the Gram matrix of the features, then for each class its number of images, the sum of
+ * their features, and that of their mirror images. Mirror images make the estimates better. They are
+ * summed apart, because some classes differ by their direction alone.
+ */
+public final class LinearDiscriminant implements Solver {
+
+  private static final int MOST_FEATURES = 4096;
+
+  /**
+   * The logit of a class without images. Those of the others have a mean of 0, so it never wins.
+   */
+  private static final float UNSEEN = -8;
+
+  private final LayerStack stack;
+  private final ParameterTensor weight;
+  private final ParameterTensor bias;
+  private final int features;
+
+  /**
+   * @throws IllegalArgumentException if the network has no head that can be solved
+   */
+  public LinearDiscriminant(LayerStack stack) {
+    if (!(stack.layers().getLast() instanceof LayerSpec.Linear head && head.bias())) {
+      throw illegal("its last layer must be fully connected, with a bias");
+    }
+    this.stack = stack;
+    this.weight = stack.layout().find(head.name(), Role.WEIGHT).orElseThrow();
+    this.bias = stack.layout().find(head.name(), Role.BIAS).orElseThrow();
+    this.features = features(stack);
+    checkArgument(
+        features <= MOST_FEATURES,
+        "its last layer must have at most %,d inputs, not %,d",
+        MOST_FEATURES,
+        features);
+  }
+
+  private static int features(LayerStack stack) {
+    return stack.parameterised().getLast().input().size();
+  }
+
+  /** The weight of the head. */
+  public ParameterTensor weight() {
+    return weight;
+  }
+
+  /** The classes of a solved model that had no images. */
+  public IntStream unseen(float[] parameters) {
+    return IntStream.range(0, bias.size()).filter(c -> parameters[bias.offset() + c] == UNSEEN);
+  }
+
+  @Override
+  public int length() {
+    return start(bias.size());
+  }
+
+  /** Where the sums of a class begin. */
+  private int start(int label) {
+    return Gram.length(features) + label * (1 + 2 * features);
+  }
+
+  @Override
+  public double[] sums(Dataset images, float[] parameters, Mask mask) {
+    double[] sums = new double[length()];
+    Gram gram = new Gram(features);
+    CompactStack compact = CompactStack.of(stack, mask);
+    try (ForwardPass pass =
+        features(compact.stack()) == features
+            ? new ForwardPass(compact.stack(), compact.parameters(parameters), compact.mask())
+            : new ForwardPass(stack, parameters, mask)) {
+      for (int image = 0; image < images.size(); image++) {
+        int at = start(images.label(image));
+        sums[at]++;
+        pass.run(images, image);
+        add(pass.input(weight), gram, sums, at + 1);
+        pass.runMirrored();
+        add(pass.input(weight), gram, sums, at + 1 + features);
+      }
+    }
+    gram.write(DoubleBuffer.wrap(sums));
+    return sums;
+  }
+
+  private static void add(float[] found, Gram gram, double[] sums, int at) {
+    double[] vector = new double[found.length];
+    for (int i = 0; i < found.length; i++) {
+      vector[i] = found[i];
+      sums[at + i] += found[i];
+    }
+    gram.add(vector, 1);
+  }
+
+  /** The mean features of a class, and those of its mirror images. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Means(int label, double count, double[] plain, double[] mirrored) {
+
+    /**
+     * Between both, but nearer to the plain one the more they differ beyond chance (James-Stein).
+     *
+     * @param precision the inverse of the covariance
+     */
+    double[] estimate(double[][] precision) {
+      double[] half = new double[plain.length];
+      Arrays.setAll(half, i -> (mirrored[i] - plain[i]) / 2);
+      double distance = count * Gram.dot(half, Gram.times(precision, half));
+      double[] mean = plain.clone();
+      Gram.addScaled(mean, plain.length / Math.max(plain.length, distance), half);
+      return mean;
+    }
+  }
+
+  private Means means(int label, double[] sums) {
+    int at = start(label);
+    double[] both =
+        Arrays.stream(sums, at + 1, start(label + 1)).map(sum -> sum / sums[at]).toArray();
+    return new Means(
+        label,
+        sums[at],
+        Arrays.copyOf(both, features),
+        Arrays.copyOfRange(both, features, both.length));
+  }
+
+  @Override
+  public float[] solve(double[] sums, float[] before, Mask mask) {
+    List<Means> classes =
+        IntStream.range(0, bias.size())
+            .filter(c -> sums[start(c)] > 0)
+            .mapToObj(c -> means(c, sums))
+            .toList();
+    if (classes.isEmpty()) {
+      throw new ArithmeticException("No class has an image.");
+    }
+    double images = classes.stream().mapToDouble(Means::count).reduce(0, Double::sum);
+    double[][] precision =
+        Gram.inverse(covariance(sums, classes, images), read(mask), features / (2 * images));
+    List<double[]> rows = new ArrayList<>();
+    double[] common = new double[features + 1];
+    for (Means one : classes) {
+      double[] mean = one.estimate(precision);
+      double[] row = Arrays.copyOf(Gram.times(precision, mean), features + 1);
+      row[features] = StrictMath.log(one.count() / images) - Gram.dot(mean, row) / 2;
+      Gram.addScaled(common, one.count() / images, row);
+      rows.add(row);
+    }
+
+    float[] parameters = before.clone();
+    Arrays.fill(parameters, weight.offset(), weight.end(), Growth.ACTIVE_ZERO);
+    Arrays.fill(parameters, bias.offset(), bias.end(), UNSEEN);
+    for (int c = 0; c < classes.size(); c++) {
+      // What all classes share changes no answer. Without it, weights can be rounded to 8 bits.
+      double[] row = rows.get(c);
+      Gram.addScaled(row, -1, common);
+      int label = classes.get(c).label();
+      for (int i = 0; i < features; i++) {
+        parameters[weight.offset() + label * features + i] = (float) row[i];
+      }
+      parameters[bias.offset() + label] = (float) row[features];
+    }
+    return parameters;
+  }
+
+  /**
+   * The model with a head for these images alone.
+   *
+   * @throws DataFormatException if they are too few, or all alike
+   */
+  public float[] solve(Dataset images, float[] before) {
+    Mask full = Mask.full(stack.layout());
+    try {
+      return solve(sums(images, before, full), before, full);
+    } catch (ArithmeticException e) {
+      throw new DataFormatException(e, "The images are too few, or all alike.");
+    }
+  }
+
+  /** Within classes. */
+  private double[][] covariance(double[] sums, List<Means> classes, double images) {
+    double[][] matrix = Gram.read(DoubleBuffer.wrap(sums), features);
+    for (int i = 0; i < features; i++) {
+      double[] row = matrix[i];
+      for (Means one : classes) {
+        Gram.addScaled(row, -one.count() * one.plain()[i], one.plain());
+        Gram.addScaled(row, -one.count() * one.mirrored()[i], one.mirrored());
+      }
+      Arrays.setAll(row, j -> row[j] / (2 * images));
+    }
+    return matrix;
+  }
+
+  /** The features that the mask lets all classes read. */
+  private int[] read(Mask mask) {
+    BitSet bits = mask.bits(stack.layout().prunable().indexOf(weight));
+    return IntStream.range(0, features)
+        .filter(i -> IntStream.range(0, bias.size()).allMatch(c -> bits.get(c * features + i)))
+        .toArray();
+  }
+}

@@ -1,0 +1,189 @@
+package io.coppice.learning.solve;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.InitialParameters;
+import io.coppice.learning.nn.Initialisation;
+import io.coppice.learning.nn.KaimingNormal;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.pruning.CompactStack;
+import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.learning.pruning.Units;
+import io.coppice.learning.training.Evaluator;
+import java.nio.DoubleBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.function.Function;
+import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class SolversTest {
+
+  private static final Architecture NETWORK = Gratings.network(4);
+  private static final float[] RANDOM = InitialParameters.of(NETWORK, 1);
+  private static final Mask FULL = Mask.full(NETWORK.layout());
+  private static final Dataset TRAIN = Gratings.images(240, 4, 1);
+  private static final Dataset TEST = Gratings.images(200, 4, 2);
+
+  private final LinearDiscriminant head = new LinearDiscriminant(NETWORK.stack());
+  private final ChannelSurgeon surgeon = new ChannelSurgeon(NETWORK.stack(), 0.6);
+
+  private static double accuracy(float[] model, Mask mask) {
+    try (Evaluator evaluator = new Evaluator(NETWORK, Loss.SOFTMAX_CROSS_ENTROPY)) {
+      return evaluator.evaluate(model, mask, TEST).accuracy();
+    }
+  }
+
+  private static Dataset where(IntPredicate label) {
+    return TRAIN.subset(
+        IntStream.range(0, TRAIN.size()).filter(i -> label.test(TRAIN.label(i))).toArray());
+  }
+
+  private static Mask mask(float[] model) {
+    UnitMasks masks = new UnitMasks(Units.of(NETWORK.stack()), NETWORK.layout());
+    return masks.mask(masks.active(Mask.ofNonZero(NETWORK.layout(), model)));
+  }
+
+  @Test
+  void headTellsEvenMirrorImagesApart() {
+    assertThat(accuracy(RANDOM, FULL)).isLessThan(0.5);
+    assertThat(accuracy(head.solve(TRAIN, RANDOM), FULL)).isGreaterThan(0.97);
+  }
+
+  @Test
+  void sitesWithoutACommonClassGetThePooledModel() {
+    for (Solver solver : List.of(head, surgeon)) {
+      double[] sums = solver.sums(where(label -> label == 0), RANDOM, FULL);
+      Gram.addScaled(sums, 1, solver.sums(where(label -> label > 0), RANDOM, FULL));
+
+      assertThat(solver.solve(sums, RANDOM, FULL))
+          .containsExactly(
+              solver.solve(solver.sums(TRAIN, RANDOM, FULL), RANDOM, FULL), within(1e-3f));
+    }
+  }
+
+  @Test
+  void classWithoutImagesIsNamedAndTakesNoAnswers() {
+    float[] model = head.solve(where(label -> label != 3), RANDOM);
+
+    assertThat(head.unseen(model)).containsExactly(3);
+    assertThat(
+            Mask.ofNonZero(NETWORK.layout(), model)
+                .bits(NETWORK.layout().prunable().size() - 1)
+                .get(3 * 160, 4 * 160)
+                .cardinality())
+        .as("an exported file can still learn it")
+        .isEqualTo(160);
+    assertThat(accuracy(model, FULL)).isBetween(0.73, 0.75);
+  }
+
+  @Test
+  void headReadsOnlyWhatTheMaskAllows() {
+    float[] holes = RANDOM.clone();
+    Arrays.fill(holes, head.weight().offset(), head.weight().offset() + 60, 0);
+    Mask mask = Mask.ofNonZero(NETWORK.layout(), holes);
+
+    float[] model = head.solve(head.sums(TRAIN, holes, mask), holes, mask);
+
+    assertThat(accuracy(model, mask)).isGreaterThan(0.97);
+  }
+
+  @Test
+  void repairKeepsTheFeaturesThatPlainCuttingLoses() {
+    float[] repaired = surgeon.solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
+    Mask mask = mask(repaired);
+
+    assertThat(CompactStack.of(NETWORK.stack(), mask).stack().layout().toString())
+        .contains("mix.weight[48, 48, 1, 1]", "features.weight[160, 48, 1, 1]");
+    assertThat(error(repaired, mask)).isLessThan(error(RANDOM, mask) / 20);
+  }
+
+  /** The squared change of the features, over all test images. */
+  private double error(float[] model, Mask mask) {
+    double sum = 0;
+    try (ForwardPass whole = new ForwardPass(NETWORK.stack(), RANDOM, FULL);
+        ForwardPass cut = new ForwardPass(NETWORK.stack(), model, mask)) {
+      for (int image = 0; image < TEST.size(); image++) {
+        whole.run(TEST, image);
+        cut.run(TEST, image);
+        float[] wanted = whole.input(head.weight());
+        float[] found = cut.input(head.weight());
+        sum +=
+            IntStream.range(0, wanted.length)
+                .mapToDouble(i -> Math.pow(wanted[i] - found[i], 2))
+                .sum();
+      }
+    }
+    return sum;
+  }
+
+  @Test
+  void secondCutBringsNothingBack() {
+    float[] once = surgeon.solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
+    double[] sums = surgeon.sums(TRAIN, once, mask(once));
+
+    Mask smaller = mask(new ChannelSurgeon(NETWORK.stack(), 0.25).solve(sums, once, mask(once)));
+
+    assertThat(mask(surgeon.solve(sums, once, mask(once)))).isEqualTo(mask(once));
+    assertThat(smaller.kept()).isLessThan(mask(once).kept());
+    assertThat(smaller.grownSince(mask(once))).containsOnly(0);
+  }
+
+  @Test
+  void channelsOfAShortcutStayWhole() {
+    Function<String, LayerSpec> pointwise =
+        name -> new LayerSpec.Convolution(name, 64, 1, 0, new KaimingNormal(Initialisation.Fan.IN));
+    LayerSpec block =
+        new LayerSpec.Residual(
+            List.of(pointwise.apply("expand"), pointwise.apply("project")), List.of());
+    LayerStack stack =
+        new LayerStack(
+            new Shape(64, 4, 4), List.of(pointwise.apply("first"), block, pointwise.apply("last")));
+
+    assertThat(ChannelSurgeon.layers(stack))
+        .extracting(Units.Layer::name)
+        .containsExactly("project");
+  }
+
+  @Test
+  void garbageIsNoticed() {
+    for (Solver solver : List.of(head, surgeon)) {
+      double[] sums = new Random(1).doubles(solver.length(), -1e9, 1e9).toArray();
+      assertThatThrownBy(() -> solver.solve(sums, RANDOM, FULL))
+          .isInstanceOf(ArithmeticException.class);
+    }
+  }
+
+  /** Old logs verify only while these bits stay. Kernels have no part in these sums. */
+  @Test
+  void resultsNeverChange() {
+    Random random = new Random(1);
+    DoubleBuffer ofLayers = DoubleBuffer.allocate(surgeon.length());
+    gram(random, 65).write(ofLayers);
+    gram(random, 65).write(ofLayers);
+    double[] ofHead = random.doubles(head.length(), 1, 2).toArray();
+    gram(random, 160).write(DoubleBuffer.wrap(ofHead));
+
+    assertThat(
+            List.of(
+                surgeon.solve(ofLayers.array(), RANDOM, FULL), head.solve(ofHead, RANDOM, FULL)))
+        .extracting(Arrays::hashCode)
+        .containsExactly(545037900, 1608322582);
+  }
+
+  private static Gram gram(Random random, int size) {
+    Gram gram = new Gram(size);
+    IntStream.range(0, 300).forEach(_ -> gram.add(random.doubles(size).toArray(), 1));
+    return gram;
+  }
+}

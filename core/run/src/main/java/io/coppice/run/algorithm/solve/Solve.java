@@ -1,0 +1,246 @@
+package io.coppice.run.algorithm.solve;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.learning.solve.LinearDiscriminant;
+import io.coppice.learning.solve.Solver;
+import io.coppice.run.AgentData;
+import io.coppice.run.Choice;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.Problems;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ServerStep;
+import io.coppice.run.UpdateLimits;
+import io.coppice.run.UpdateShape;
+import io.coppice.run.Values;
+import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.policy.Surgeon;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.TrainingRun;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.stream.IntStream;
+
+/**
+ * Fits a pretrained network to images without a gradient. One round of exact sums cuts channels, if
+ * the policy is {@link Surgeon}. The last round solves the head.
+ */
+public final class Solve extends NetworkAlgorithm {
+
+  public static final String NAME = "solve";
+
+  /** The way on for those who need gradient steps. */
+  public static final String OTHERWISE = "--model lenet5 trains a network from nothing instead.";
+
+  /** The value of the number 1 in a sum. */
+  private static final double UNIT = 0x1p-20;
+
+  /** After so many images, an agent gives its processor to others, and reads the log. */
+  private static final int CHUNK = 200;
+
+  @Override
+  public String name() {
+    return NAME;
+  }
+
+  public static boolean isOf(TrainingRun run) {
+    return NAME.equals(run.getAlgorithm());
+  }
+
+  @Override
+  public List<Choice> defaults() {
+    return List.of(
+        new Choice(
+            "pruning.policy", Surgeon.NAME, "one round cuts channels; one more solves the head"),
+        new Choice("agents.deadline", "1h", "each agent reads all its images in a round"),
+        new Choice("training.server-optimiser", "plain", "there are no gradient steps"),
+        new Choice("training.class-weights", "false", "every image counts the same"),
+        new Choice("encoding.delta", "int64", "sums are exact"),
+        new Choice("encoding.aggregate", "int64", "sums are exact"));
+  }
+
+  @Override
+  public OptionalInt rounds(TrainingRun run) {
+    return OptionalInt.of(cuts(run) ? 2 : 1);
+  }
+
+  private static boolean cuts(TrainingRun run) {
+    return Surgeon.NAME.equals(run.getPruning().getPolicy());
+  }
+
+  private static Solver solver(RunDefinition run, int round) {
+    LayerStack stack = run.architecture().stack();
+    return round < run.lastRound()
+        ? new ChannelSurgeon(stack, run.definition().getPruning().getTargetDensity())
+        : new LinearDiscriminant(stack);
+  }
+
+  @Override
+  public void check(RunDefinition defined, Problems problems) {
+    TrainingRun run = defined.definition();
+    problems.expect(
+        !defined.hasDifferentialPrivacy(),
+        Settings.EPSILON,
+        "Leave privacy.epsilon out to use the pretrained network. " + OTHERWISE);
+    int rounds = rounds(run).orElseThrow();
+    problems.expect(
+        run.getRounds() == rounds,
+        "rounds",
+        "rounds is %d, but algorithm solve needs %d; leave it out. " + OTHERWISE,
+        run.getRounds(),
+        rounds);
+    problems.expect(
+        hasOwnMasks(defined),
+        "pruning.policy",
+        "pruning.policy is %s; with algorithm solve it must be surgeon or none. " + OTHERWISE,
+        run.getPruning().getPolicy());
+    problems.expect(
+        defined.hasExactSums(),
+        "encoding.aggregate",
+        "Algorithm solve needs int64; leave the encodings out.");
+    problems.expect(
+        defined.momentsPerParameter() == 0
+            && !run.getTraining().getClassWeights()
+            && defined.loss() == io.coppice.learning.nn.Loss.SOFTMAX_CROSS_ENTROPY
+            && defined.fleetQuantile().isEmpty(),
+        Settings.ALGORITHM,
+        "Algorithm solve takes no gradient steps; leave out training, model.loss and cost.");
+    try {
+      // The sums of a network's raw inputs would be pictures, or cross tables of people.
+      checkArgument(
+          !ImportedNetwork.isBuiltIn(run)
+              && defined.isComputable()
+              && defined.architecture().height() > 1,
+          "it must be a pretrained one for images, such as mobilenet");
+      checkArgument(
+          !cuts(run) || !ChannelSurgeon.layers(defined.architecture().stack()).isEmpty(),
+          "it has no channels to cut, so pruning.policy must be none");
+      solver(defined, defined.lastRound());
+    } catch (IllegalArgumentException e) {
+      problems.expect(
+          false,
+          Settings.ALGORITHM,
+          "Algorithm solve cannot use this network: %s.",
+          e.getMessage());
+    }
+  }
+
+  private static boolean hasOwnMasks(RunDefinition run) {
+    PruningPolicy pruning = run.definition().getPruning();
+    boolean isScheduled =
+        cuts(run.definition())
+            ? new Surgeon().schedule(run.definition()).equals(pruning.getDecisions())
+                && pruning.getTargetDensity() != null
+            : pruning.getPolicy().equals(RunDefinition.NO_PRUNING) && run.decisions().count() == 0;
+    return isScheduled && run.firstRound() == 0 && run.definition().getStart() == null;
+  }
+
+  @Override
+  public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
+    return new UpdateShape(run.shards(), solver(run, round).length(), 0);
+  }
+
+  @Override
+  public int mostValues(RunDefinition run) {
+    return IntStream.rangeClosed(0, run.lastRound())
+        .map(round -> solver(run, round).length())
+        .max()
+        .orElseThrow();
+  }
+
+  /** A large partner has large sums, so none is an outlier. */
+  @Override
+  public UpdateLimits limits(RunDefinition run, int round) {
+    return new UpdateLimits(1, Double.POSITIVE_INFINITY, Double.POSITIVE_INFINITY);
+  }
+
+  /** A new head means nothing until it is solved. */
+  @Override
+  public boolean predictsAfter(RunDefinition run, int round) {
+    return round == run.lastRound() || (round < 0 && run.continuesFrom().isPresent());
+  }
+
+  @Override
+  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    Dataset images = data.train();
+    return (model, turn) -> {
+      long start = System.nanoTime();
+      Solver solver = solver(run, model.nextRound());
+      double[] sums = new double[solver.length()];
+      for (int from = 0; from < images.size(); from += CHUNK) {
+        if (from > 0 && !turn.isAsked()) {
+          return Optional.empty();
+        }
+        Dataset chunk = images.subset(IntStream.range(from, images.size()).limit(CHUNK).toArray());
+        double[] more = device.compute(() -> solver.sums(chunk, model.parameters(), model.mask()));
+        Arrays.setAll(sums, i -> sums[i] + more[i]);
+      }
+      return Optional.of(
+          ClientUpdate.of(model, rounded(run, sums), ClientUpdate.secondsSince(start)));
+    };
+  }
+
+  private static Values rounded(RunDefinition run, double[] sums) {
+    if (!Arrays.stream(sums).allMatch(sum -> Math.abs(sum) <= SumAlgorithm.LARGEST_VALUE * UNIT)) {
+      throw new RefusedException(
+          AbsenceReason.DATA,
+          "The network of run %s gives values that are too large to sum; check data.means and data.deviations.",
+          run.id());
+    }
+    return new Values.Sum(Arrays.stream(sums).mapToLong(sum -> Math.round(sum / UNIT)).toArray());
+  }
+
+  /** Impossible sums change nothing. An exception would stop every reader of the run for good. */
+  @Override
+  public ServerStep server(RunDefinition run) {
+    return (round, total, mask, before) -> {
+      double[] sums = Arrays.stream(total.longs()).mapToDouble(sum -> sum * UNIT).toArray();
+      try {
+        float[] after = solver(run, round).solve(sums, before, mask);
+        return IntStream.range(0, after.length).allMatch(i -> Float.isFinite(after[i]))
+            ? after
+            : before.clone();
+      } catch (ArithmeticException e) {
+        return before.clone();
+      }
+    };
+  }
+
+  @Override
+  public List<String> remarks(RunDefinition run, TrainedModel model) {
+    List<String> remarks = new ArrayList<>();
+    LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
+    if (model.round() >= 0 && ImportedNetwork.isInitial(run, head.weight(), model.parameters())) {
+      remarks.add(
+          "The run has not changed the head: it ended early, had no new images, or got impossible sums.");
+    }
+    if (model.maskVersion() > 0 && model.mask().density() == 1) {
+      remarks.add("The run has cut nothing: the sums of round 0 were impossible.");
+    }
+    List<String> unseen =
+        head.unseen(model.parameters()).mapToObj(run.dataSpec().classes()::get).toList();
+    if (!unseen.isEmpty()) {
+      remarks.add(
+          "The model never answers %s: no agent has such images%s."
+              .formatted(
+                  Figures.list(unseen, 10), run.isPrivate() ? " of at least five people" : ""));
+    }
+    return remarks;
+  }
+}
