@@ -9,7 +9,6 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.ImageFit;
-import io.coppice.learning.data.PixelScaling;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -97,8 +96,8 @@ class FormatsTest {
     assertThat(colours.shape()).isEqualTo(new Dataset.Shape(3, 2, 5, 3));
     assertThat(sample(colours, 0)[1]).isEqualTo(3 / 255f); // red of the second pixel
     assertThat(sample(colours, 1)[2 * 10]).isEqualTo(32 / 255f); // blue of the first one
-    assertThat(colours.spec())
-        .isEqualTo(DataSpec.numbered(3).scaledBy(PixelScaling.none(colours.channels())));
+    assertThat(colours.spec().classes()).containsExactly("0", "1", "2");
+    assertThat(colours.spec().means()).containsExactly(0.23, 0.23, 0.24);
     Dataset small = colours.shaped(new io.coppice.learning.nn.Shape(1, 2, 2), ImageFit.CROP);
     assertThat(small.shape()).isEqualTo(new Dataset.Shape(1, 2, 2, 3));
     Dataset grey = Datasets.open(FILES.resolve("numpy/fortran-grey.npz"), Split.TRAIN);
