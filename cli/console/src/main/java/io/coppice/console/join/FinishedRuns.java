@@ -7,6 +7,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Agreements;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
@@ -51,12 +52,17 @@ final class FinishedRuns {
     this.say = say;
   }
 
-  /** The operator could put this partner's name beside invented keys. */
+  /**
+   * The operator could put this partner's name beside invented keys, or forge a run without its
+   * keeper.
+   */
   boolean isOwn(RunDefinition run) {
     return run.isComputable()
         && run.isPrivate()
         && run.partnerKey(home.partner()).isPresent()
-        && run.partners().stream().allMatch(new PartnerSets(home)::knows);
+        && run.partners().stream().allMatch(new PartnerSets(home)::knows)
+        && (run.keepers().contains(home.partner())
+            || new PartnerSets(home).toKeepers(Agreements.keepers(run)).orElse(false));
   }
 
   private static String key(RunDefinition run) {
@@ -156,7 +162,10 @@ final class FinishedRuns {
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
       return card(view, Lineage.model(evidence, run, round, Optional.empty(), 1))
-          .verified("The common model was recomputed here from the signed updates.");
+          .verified(
+              round < 0
+                  ? "Not verified here: the run began with these weights."
+                  : "The common model was recomputed here from the signed updates.");
     }
   }
 
