@@ -7,6 +7,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
+import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
@@ -83,7 +84,7 @@ final class FinishedRuns {
             .stream()
             .filter(view -> view.finished().isPresent())
             .toList();
-    // After a long absence, a run that has beaten its start stands for all before it.
+    // After a long absence, a run that has beaten its start stands for all before that start.
     Set<String> beaten =
         ended.stream()
             .filter(
@@ -91,7 +92,7 @@ final class FinishedRuns {
                     !view.isArchived()
                         && view.bestRound().isPresent()
                         && Assessment.of(view).level() == Assessment.Level.FINE)
-            .flatMap(view -> view.run().lineage(all).stream().skip(1))
+            .flatMap(view -> view.run().lineage(all).stream().skip(2))
             .collect(Collectors.toSet());
     Set<String> waiting = new HashSet<>();
     for (RunView view : ended) {
@@ -99,8 +100,7 @@ final class FinishedRuns {
       String series = run.lineage(all).getLast();
       boolean counts =
           view.lastClosedRound() >= 0 && !view.isArchived() && !beaten.contains(run.id());
-      Duration wait =
-          view.newestVerdict().or(view::firstVerdict).isPresent() ? LAST_TEST : FIRST_TEST;
+      Duration wait = view.expectsVerdict() ? LAST_TEST : FIRST_TEST;
       if (counts
           && (waiting.contains(series) || mayGrow(view, wait) || !take(view, series, taker))) {
         waiting.add(series);
@@ -128,6 +128,7 @@ final class FinishedRuns {
     assessment.line().ifPresent(line -> say.accept(run.id() + ": " + line));
     // The model that a run began with must not return after its owner has gone back from it.
     if (assessment.level() == Assessment.Level.USELESS
+        || !run.algorithm().predictsAfter(run, round)
         || (round < 0 && new ModelStore(home).bestOf(series).isPresent())) {
       say.accept("Run " + run.id() + " gives you no new model.");
       return true;
@@ -143,7 +144,7 @@ final class FinishedRuns {
               .formatted(run.id(), e.getMessage()));
     } catch (IllegalArgumentException e) {
       say.accept("The model of %s cannot be used here: %s".formatted(run.id(), e.getMessage()));
-    } catch (IOException e) {
+    } catch (IOException | UnreadableLogException e) {
       say.accept(
           "The model of %s cannot be stored yet: %s".formatted(run.id(), UserError.sentence(e)));
       return false;

@@ -52,7 +52,7 @@ public final class ResultCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
-      RunView view = finished(open);
+      RunView view = finished(open).settled(open.log());
       RunDefinition run = view.run();
       open.log().checkNotArchived(run);
       if (view.lastClosedRound() < 0) {

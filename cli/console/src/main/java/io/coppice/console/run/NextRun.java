@@ -56,7 +56,10 @@ final class NextRun {
    * @param id of the new run; if that exists, the same round is chosen again
    */
   NextRun(Log log, String from, Optional<String> id) throws InterruptedException {
-    all = RunView.of(log, log.runs());
+    all = new ArrayList<>();
+    for (RunView one : RunView.of(log, log.runs())) {
+      all.add(one.settled(log));
+    }
     Optional<EarlierRound> taken =
         id.flatMap(_ -> log.find(id)).flatMap(RunDefinition::continuesFrom);
     List<RunView> older =

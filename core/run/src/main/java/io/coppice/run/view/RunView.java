@@ -20,7 +20,6 @@ import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
-import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
@@ -38,6 +37,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateRejected;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -365,6 +365,26 @@ public final class RunView implements AutoCloseable {
         && (!run.newMaskAfter(last) || masks.containsKey(last + 1));
   }
 
+  /** Whether a last evaluation is likely: there was an earlier one, or none was due. */
+  public boolean expectsVerdict() {
+    return newestVerdict().or(this::firstVerdict).isPresent()
+        || (run.isComputable() && run.hasExactSums());
+  }
+
+  /** The run with its last evaluation. It waits for that until a minute after the end. */
+  public RunView settled(Log log) throws InterruptedException {
+    RunView view = this;
+    while (finished != null
+        && !isArchived()
+        && expectsVerdict()
+        && !view.isComplete()
+        && Duration.between(finished.getFinishedAt(), Instant.now()).abs().toMinutes() < 1) {
+      Thread.sleep(Duration.ofSeconds(1));
+      view = of(log, List.of(run)).getFirst();
+    }
+    return view;
+  }
+
   /** Agents that have joined, in ascending order. Some may be gone. */
   public Set<String> agents() {
     return Collections.unmodifiableSet(records.state().agents().keySet());
@@ -637,7 +657,8 @@ public final class RunView implements AutoCloseable {
     return comparableStart()
         .filter(
             start ->
-                trained.isWorseThan(start) || (isSmall(mask) && start.score() > trained.score()))
+                trained.isWorseThan(start)
+                    || (isSmall(mask) && !addsClasses() && start.score() > trained.score()))
         .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
   }
 
@@ -648,14 +669,21 @@ public final class RunView implements AutoCloseable {
         .filter(_ -> isSmall(masks.get(0)) || cutsAgain());
   }
 
+  /** Its first model never answers them, which older test data do not show. */
+  private boolean addsClasses() {
+    return earlier().anyMatch(other -> !other.layout().equals(run.layout()));
+  }
+
+  private Stream<RunDefinition> earlier() {
+    return run.continuesFrom().stream()
+        .flatMap(from -> all.get().stream().filter(other -> other.id().equals(from.getRun())));
+  }
+
   /** Such a run lets units grow again, only to end with the size of the earlier model. */
   private boolean cutsAgain() {
     Double cost = run.definition().getPruning().getTargetCost();
-    Optional<String> earlier = run.continuesFrom().map(EarlierRound::getRun);
     return cost != null
-        && earlier.isPresent()
-        && all.get().stream()
-            .filter(other -> other.id().equals(earlier.get()))
+        && earlier()
             .map(other -> other.definition().getPruning().getTargetCost())
             .anyMatch(before -> before != null && before <= LARGER * cost);
   }
