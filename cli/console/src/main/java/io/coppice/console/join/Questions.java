@@ -404,6 +404,8 @@ public final class Questions {
             when   In every private run of these partners, until you stop this command.
             risk   If you join later than others, or leave, sums with and without you can be compared.
                    That shows what your data add on average, such as the share of each class.
+                   Without differential privacy, somebody who has a person's row or photo may find out
+                   whether it was used. For photos, that can be certain.
           """,
         Agreements.names(partners));
     if (!isYes("Do you agree?")) {
