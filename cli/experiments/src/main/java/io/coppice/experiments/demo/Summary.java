@@ -100,8 +100,9 @@ record Summary(
   void print(RunView view, PrintWriter out) {
     Optional<Verdict> verdict = view.newestVerdict();
     out.printf(
-        "%nAfter %d rounds: %s.%n",
-        view.lastClosedRound() + 1, verdict.map(Verdict::toString).orElse("accuracy unknown"));
+        "%nAfter %s: %s.%n",
+        count(view.lastClosedRound() + 1, "round"),
+        verdict.map(Verdict::toString).orElse("accuracy unknown"));
     verdict.flatMap(Verdict::recall).ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));

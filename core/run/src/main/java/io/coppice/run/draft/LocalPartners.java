@@ -33,7 +33,9 @@ public final class LocalPartners {
    * @param keys gives the key of a partner or agent
    */
   public static RunDraft join(RunDraft draft, Function<String, KeyPair> keys) {
-    int count = draft.open().withPolicy("none").complete().getParticipation().getExpectedAgents();
+    // The rounds of solve follow from its policy.
+    RunDraft open = draft.solves() ? draft.open() : draft.open().withPolicy("none");
+    int count = open.complete().getParticipation().getExpectedAgents();
     List<String> agents = IntStream.range(0, count).mapToObj(a -> agentId(a, count)).toList();
     int partners =
         draft
