@@ -126,7 +126,7 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, none, online, prunefl, random-reinit, reinit, snip, units.
+          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, none, online, prunefl, random-reinit, reinit, snip, surgeon, units.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
           --policies none,reinit         | --policies: reinit takes over the mask of a finished run: add prunefl.
