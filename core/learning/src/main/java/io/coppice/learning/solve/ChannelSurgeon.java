@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  */
 /*
  * The sums are one Gram matrix per layer: that of its input with a 1 appended, as a mean over the
- * positions of each image. The weights of a cut channel become 0, so the mask follows from the model.
+ * positions of each image. The weights of a cut channel become 0, which gives the mask.
  */
 public final class ChannelSurgeon implements Solver {
 

@@ -24,9 +24,9 @@ import java.util.stream.IntStream;
  * head is the last layer, and the features are what it reads.
  */
 /*
- * The sums are the Gram matrix of the features, then for each class its number of images, the sum of
- * their features, and that of their mirror images. Mirror images make the estimates better. They are
- * summed apart, because some classes differ by their direction alone.
+ * The sums are the Gram matrix of the features, then for each class its number of images, the sum
+ * of their features, and that of their mirror images. Mirror images make the estimates better. They
+ * are summed apart, because some classes differ by their direction alone.
  */
 public final class LinearDiscriminant implements Solver {
 
