@@ -2,9 +2,12 @@ package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.nn.Shape;
 import io.coppice.run.LogData;
 import io.coppice.run.draft.RunDraft;
 import java.awt.image.BufferedImage;
@@ -12,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -85,13 +89,17 @@ class MisleadingDataTest {
   }
 
   @Test
-  void scansWithMoreThanEightBitsGetAWarning() throws IOException {
-    for (int type : new int[] {BufferedImage.TYPE_BYTE_GRAY, BufferedImage.TYPE_USHORT_GRAY}) {
-      Path file = Files.createDirectories(directory.resolve("ill")).resolve("1.png");
-      ImageIO.write(new BufferedImage(8, 8, type), "png", file.toFile());
-      assertThat(
-              Datasets.open(directory, Split.TRAIN).notes().toString().contains("more than 8 bits"))
-          .isEqualTo(type == BufferedImage.TYPE_USHORT_GRAY);
-    }
+  void scansKeepAllTheirBits() throws IOException {
+    BufferedImage scan = new BufferedImage(8, 8, BufferedImage.TYPE_USHORT_GRAY);
+    scan.getRaster().setSamples(0, 0, 8, 8, 0, IntStream.range(0, 64).map(_ -> 0xabc).toArray());
+    ImageIO.write(
+        scan, "png", Files.createDirectories(directory.resolve("ill")).resolve("1.png").toFile());
+    Dataset data = Datasets.open(directory, Split.TRAIN);
+
+    float[] values = new float[3 * 4 * 4];
+    data.shaped(new Shape(3, 4, 4), ImageFit.PAD).copySample(0, values, 0);
+
+    assertThat(values).containsOnly(0xabc / 65535f);
+    assertThat(data.notes().toString()).contains("lowest 12 of their 16 bits");
   }
 }

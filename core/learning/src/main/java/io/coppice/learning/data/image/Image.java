@@ -7,15 +7,53 @@ import io.coppice.learning.data.ImageFit;
  *
  * @param channels 1 for grey, 3 for red, green, blue
  * @param pixels one byte per value, in the order channel, row, column
+ * @param lowBytes the lower halves of 16-bit values, in the same order; empty with 8 bits
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record Image(int channels, int height, int width, byte[] pixels) {
+record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes) {
 
   /** A part of an image, in pixels; may start and end within one. */
   record Area(double left, double top, double width, double height) {}
 
   Image(int channels, int height, int width) {
-    this(channels, height, width, new byte[channels * height * width]);
+    this(channels, height, width, false);
+  }
+
+  Image(int channels, int height, int width, boolean isDeep) {
+    this(
+        channels,
+        height,
+        width,
+        new byte[channels * height * width],
+        new byte[isDeep ? channels * height * width : 0]);
+  }
+
+  /** Whether values have 16 bits. */
+  boolean isDeep() {
+    return lowBytes.length > 0;
+  }
+
+  int white() {
+    return isDeep() ? 0xffff : 0xff;
+  }
+
+  private int get(int index) {
+    int high = pixels[index] & 0xff;
+    return isDeep() ? high << 8 | (lowBytes[index] & 0xff) : high;
+  }
+
+  void set(int index, int value) {
+    pixels[index] = (byte) (isDeep() ? value >> 8 : value);
+    if (isDeep()) {
+      lowBytes[index] = (byte) value;
+    }
+  }
+
+  /** Writes all values, from 0 to 1. */
+  void copy(float[] target, int offset) {
+    for (int i = 0; i < pixels.length; i++) {
+      target[offset + i] = get(i) / (float) white();
+    }
   }
 
   /**
@@ -30,7 +68,8 @@ record Image(int channels, int height, int width, byte[] pixels) {
     boolean isOnItsSide = orientation >= 5;
     boolean startsAtLastRow = "3467".indexOf('0' + orientation) >= 0;
     boolean startsAtLastColumn = "2378".indexOf('0' + orientation) >= 0;
-    Image turned = new Image(channels, isOnItsSide ? width : height, isOnItsSide ? height : width);
+    Image turned =
+        new Image(channels, isOnItsSide ? width : height, isOnItsSide ? height : width, isDeep());
     int next = 0;
     for (int c = 0; c < channels; c++) {
       for (int y = 0; y < turned.height; y++) {
@@ -39,7 +78,7 @@ record Image(int channels, int height, int width, byte[] pixels) {
           int column = isOnItsSide ? y : x;
           row = startsAtLastRow ? height - 1 - row : row;
           column = startsAtLastColumn ? width - 1 - column : column;
-          turned.pixels[next++] = pixels[(c * height + row) * width + column];
+          turned.set(next++, get((c * height + row) * width + column));
         }
       }
     }
@@ -51,18 +90,15 @@ record Image(int channels, int height, int width, byte[] pixels) {
     if (wanted == channels) {
       return this;
     }
-    Image converted = new Image(wanted, height, width);
+    Image converted = new Image(wanted, height, width, isDeep());
     int plane = height * width;
     for (int i = 0; i < plane; i++) {
       if (wanted == 1) { // as eyes see brightness
-        int sum =
-            299 * (pixels[i] & 0xff)
-                + 587 * (pixels[plane + i] & 0xff)
-                + 114 * (pixels[2 * plane + i] & 0xff);
-        converted.pixels[i] = (byte) ((sum + 500) / 1000);
+        int sum = 299 * get(i) + 587 * get(plane + i) + 114 * get(2 * plane + i);
+        converted.set(i, (sum + 500) / 1000);
       } else {
         for (int c = 0; c < wanted; c++) {
-          converted.pixels[c * plane + i] = pixels[i];
+          converted.set(c * plane + i, get(i));
         }
       }
     }
@@ -73,7 +109,7 @@ record Image(int channels, int height, int width, byte[] pixels) {
   Image scaled(Area area, int newHeight, int newWidth) {
     Weights across = Weights.of(area.left, area.width, width, newWidth);
     Weights down = Weights.of(area.top, area.height, height, newHeight);
-    Image scaled = new Image(channels, newHeight, newWidth);
+    Image scaled = new Image(channels, newHeight, newWidth, isDeep());
     float[] narrow = new float[height * newWidth];
     for (int c = 0; c < channels; c++) {
       int plane = c * height * width;
@@ -83,7 +119,7 @@ record Image(int channels, int height, int width, byte[] pixels) {
           int from = plane + y * width + across.starts[x];
           float sum = 0;
           for (int i = 0; i < weights.length; i++) {
-            sum += weights[i] * (pixels[from + i] & 0xff);
+            sum += weights[i] * get(from + i);
           }
           narrow[y * newWidth + x] = sum;
         }
@@ -95,7 +131,7 @@ record Image(int channels, int height, int width, byte[] pixels) {
           for (int i = 0; i < weights.length; i++) {
             sum += weights[i] * narrow[(down.starts[y] + i) * newWidth + x];
           }
-          scaled.pixels[(c * newHeight + y) * newWidth + x] = (byte) Math.round(sum);
+          scaled.set((c * newHeight + y) * newWidth + x, Math.min(white(), Math.round(sum)));
         }
       }
     }
@@ -162,12 +198,14 @@ record Image(int channels, int height, int width, byte[] pixels) {
     int rows = Math.clamp(Math.round(height * scale), 1, newHeight);
     int columns = Math.clamp(Math.round(width * scale), 1, newWidth);
     Image inner = fitted(ImageFit.STRETCH, rows, columns);
-    Image padded = new Image(channels, newHeight, newWidth);
+    Image padded = new Image(channels, newHeight, newWidth, isDeep());
     int top = (newHeight - rows) / 2;
     int left = (newWidth - columns) / 2;
     for (int line = 0; line < channels * rows; line++) {
       int to = (line / rows * newHeight + top + line % rows) * newWidth + left;
-      System.arraycopy(inner.pixels(), line * columns, padded.pixels(), to, columns);
+      for (int x = 0; x < columns; x++) {
+        padded.set(to + x, inner.get(line * columns + x));
+      }
     }
     return padded;
   }

@@ -30,7 +30,9 @@ final class ImageColours {
       throw new IOException("it has fractions instead of colours; save it as a NumPy array");
     }
     int colours = model.getNumColorComponents();
-    Image image = new Image(colours < 3 ? 1 : 3, raster.getHeight(), raster.getWidth());
+    boolean isDeep = raster.getSampleModel().getSampleSize(0) > Byte.SIZE;
+    Image image = new Image(colours < 3 ? 1 : 3, raster.getHeight(), raster.getWidth(), isDeep);
+    long white = image.white();
     int plane = raster.getHeight() * raster.getWidth();
     int[] black = colours == 4 ? samples(raster, 3) : new int[0];
     int[] opacity = model.hasAlpha() ? samples(raster, colours) : new int[0];
@@ -39,25 +41,25 @@ final class ImageColours {
       for (int i = 0; i < plane; i++) {
         int value = samples[i];
         if (black.length > 0) { // inks instead of light
-          value = (WHITE - value) * (WHITE - black[i]) / WHITE;
+          value = (int) ((white - value) * (white - black[i]) / white);
         }
         if (opacity.length > 0) {
-          value = onWhite(value, opacity[i]);
+          value = onWhite(value, opacity[i], white);
         }
-        image.pixels()[c * plane + i] = (byte) value;
+        image.set(c * plane + i, value);
       }
     }
     return image;
   }
 
-  /** A channel in 8 bits. */
+  /** A channel in 8 bits, or in 16 if it has more. */
   private static int[] samples(Raster raster, int channel) {
     int[] samples =
         raster.getSamples(0, 0, raster.getWidth(), raster.getHeight(), channel, (int[]) null);
-    int excess = raster.getSampleModel().getSampleSize(channel) - 8;
-    if (excess > 0) {
+    int bits = raster.getSampleModel().getSampleSize(channel);
+    if (bits > Byte.SIZE) {
       for (int i = 0; i < samples.length; i++) {
-        samples[i] = samples[i] >>> excess;
+        samples[i] = samples[i] << (Integer.SIZE - bits) >>> Short.SIZE;
       }
     }
     return samples;
@@ -69,7 +71,7 @@ final class ImageColours {
     int[][] values = new int[3][colours.length];
     for (int c = 0; c < 3; c++) {
       for (int i = 0; i < colours.length; i++) {
-        values[c][i] = onWhite(colours[i] >> 16 - 8 * c & 0xff, colours[i] >>> 24);
+        values[c][i] = onWhite(colours[i] >> 16 - 8 * c & 0xff, colours[i] >>> 24, WHITE);
       }
     }
     boolean isGrey =
@@ -85,7 +87,7 @@ final class ImageColours {
     return image;
   }
 
-  private static int onWhite(int value, int opacity) {
-    return (value * opacity + WHITE * (WHITE - opacity)) / WHITE;
+  private static int onWhite(int value, int opacity, long white) {
+    return (int) (((long) value * opacity + white * (white - opacity)) / white);
   }
 }

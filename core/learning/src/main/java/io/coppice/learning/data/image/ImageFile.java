@@ -93,15 +93,6 @@ public record ImageFile(String name, Content content) {
         });
   }
 
-  /** Whether a channel has more than 8 bits. False for a broken file. */
-  boolean isDeep() {
-    try {
-      return read((reader, _) -> reader.getImageTypes(0).next().getBitsPerBand(0) > Byte.SIZE);
-    } catch (UnusableException e) {
-      return false;
-    }
-  }
-
   /**
    * The image as it was seen. Of a large JPEG or PNG, only every n-th row and column is kept.
    *

@@ -3,7 +3,6 @@ package io.coppice.learning.data.image;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.image.ImageFile.UnusableException;
 import io.coppice.learning.nn.Shape;
 import java.io.ByteArrayInputStream;
@@ -72,9 +71,8 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
   }
 
   private float[] values(Image fitted) {
-    byte[] pixels = fitted.in(shape.channels()).pixels();
-    float[] values = new float[pixels.length];
-    new Samples.OfBytes(pixels, pixels.length).copy(0, values, 0);
+    float[] values = new float[shape.size()];
+    fitted.in(shape.channels()).copy(values, 0);
     scaling.apply(values, 0, shape.positions());
     return values;
   }

@@ -16,7 +16,6 @@ import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.image.ImageFile.Size;
 import io.coppice.learning.data.image.ImageFile.UnusableException;
 import io.coppice.learning.random.SplitMix64;
-import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -86,11 +85,19 @@ public final class Images implements Samples {
     }
   }
 
+  /** The bytes of all images, as in an {@link Image}. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Pixels(byte[] high, byte[] low) {}
+
   /** Where the images come from; empty for those of an array. */
   private final List<Sample> samples;
 
   private final Format format;
   private final byte[] bytes;
+
+  /** As {@link Image#lowBytes}. */
+  private final byte[] lowBytes;
+
   private final Samples values;
 
   /** What happens to the sizes unless a run says something else; empty if nothing does. */
@@ -103,10 +110,11 @@ public final class Images implements Samples {
   private Images latest = this;
 
   private Images(
-      List<Sample> samples, Format format, byte[] bytes, String advice, Images original) {
+      List<Sample> samples, Format format, Pixels pixels, String advice, Images original) {
     this.samples = samples;
     this.format = format;
-    this.bytes = bytes;
+    this.bytes = pixels.high();
+    this.lowBytes = pixels.low();
     this.values = new Samples.OfBytes(bytes, format.size());
     this.advice = advice;
     this.original = original == null ? this : original;
@@ -120,7 +128,8 @@ public final class Images implements Samples {
    */
   public static Dataset ofArray(Dataset.Shape shape, byte[] bytes, Labels labels) {
     Format format = new Format(shape.channels(), shape.height(), shape.width(), ImageFit.CROP);
-    return new Dataset(shape, new Images(List.of(), format, bytes, "", null), labels);
+    return new Dataset(
+        shape, new Images(List.of(), format, new Pixels(bytes, new byte[0]), "", null), labels);
   }
 
   /**
@@ -142,46 +151,55 @@ public final class Images implements Samples {
     int channels =
         good.stream().mapToInt(result -> result.image.get().channels()).max().orElseThrow();
     Format format = new Format(channels, size.height(), size.width(), ImageFit.CROP);
-    byte[] bytes = bytes(good.size(), format, i -> good.get(i).image.get());
+    boolean isDeep = good.stream().anyMatch(result -> result.image.get().isDeep());
+    Pixels pixels = pixels(good.size(), format, isDeep, i -> good.get(i).image.get());
     String advice = sizes.stream().allMatch(size::equals) ? "" : resized(size);
     List<Sample> kept = good.stream().map(Result::sample).toList();
     long[] hashes = good.stream().mapToLong(Result::hash).toArray();
     int[] rows = kept.stream().mapToInt(Sample::row).toArray();
     People people = grouping.apply(rows, i -> hashes[i]);
-    people.keepTogether(new VideoFrames(kept, bytes));
+    people.keepTogether(new VideoFrames(kept, pixels.high()));
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
-    return new Dataset(shape, new Images(kept, format, bytes, advice, null), found, people)
+    return new Dataset(shape, new Images(kept, format, pixels, advice, null), found, people)
         .noting(notes)
-        .noting(aboutDepth(kept));
+        .noting(isDeep ? aboutRange(pixels.high()) : List.of());
   }
 
-  /** Looks at about twenty files, because those of one scanner are alike. */
-  private static List<String> aboutDepth(List<Sample> samples) {
-    return IntStream.iterate(0, i -> i < samples.size(), i -> i + 1 + samples.size() / 20)
-        .mapToObj(i -> samples.get(i).file())
-        .filter(ImageFile::isDeep)
-        .limit(1)
-        .map(
-            file ->
-                format(
-                    "Images such as %s have more than 8 bits per value; only the highest 8 count. To keep"
-                        + " all, save them as a NumPy array of uint16 or float32.",
-                    file.name()))
-        .toList();
+  /** Many scanners write 12 bits into files with 16. */
+  private static List<String> aboutRange(byte[] high) {
+    return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16)
+        ? List.of(
+            "The images use only the lowest 12 of their 16 bits, so a pretrained network sees them"
+                + " almost black. Multiply their values by 16.")
+        : List.of();
   }
 
   private static void checkSize(double images, int size) {
     DataFiles.checkSize("This data set of images", images * size);
   }
 
-  private static byte[] bytes(int count, Format format, IntFunction<Image> images) {
-    checkSize(count, format.size());
-    ByteBuffer bytes = ByteBuffer.allocate(count * format.size());
+  private static Pixels pixels(
+      int count, Format format, boolean isDeep, IntFunction<Image> images) {
+    int size = format.size();
+    checkSize(count, isDeep ? 2 * size : size);
+    Pixels all = new Pixels(new byte[count * size], new byte[isDeep ? count * size : 0]);
     IntStream.range(0, count)
         .parallel()
-        .forEach(i -> bytes.put(i * format.size(), images.apply(i).in(format.channels).pixels()));
-    return bytes.array();
+        .forEach(
+            i -> {
+              Image image = images.apply(i).in(format.channels);
+              System.arraycopy(image.pixels(), 0, all.high(), i * size, size);
+              if (isDeep) { // the same byte twice is the same brightness in 16 bits
+                System.arraycopy(
+                    image.isDeep() ? image.lowBytes() : image.pixels(),
+                    0,
+                    all.low(),
+                    i * size,
+                    size);
+              }
+            });
+    return all;
   }
 
   private static Stream<Size> size(Sample sample) {
@@ -287,26 +305,33 @@ public final class Images implements Samples {
     }
     if (!wanted.equals(latest.format)) {
       int count = bytes.length / format.size();
-      byte[] fitted =
-          bytes(
+      Pixels fitted =
+          pixels(
               count,
               wanted,
+              lowBytes.length > 0,
               i -> decode(i, wanted).fitted(wanted.fit, wanted.height, wanted.width));
       latest = new Images(samples, wanted, fitted, "", this);
     }
     return latest;
   }
 
+  private Image stored(int sample) {
+    int from = sample * format.size();
+    int to = from + format.size();
+    return new Image(
+        format.channels,
+        format.height,
+        format.width,
+        Arrays.copyOfRange(bytes, from, to),
+        lowBytes.length == 0 ? lowBytes : Arrays.copyOfRange(lowBytes, from, to));
+  }
+
   private Image decode(int sample, Format wanted) {
     boolean hasSize =
         wanted.equals(new Format(wanted.channels, format.height, format.width, format.fit));
     if (samples.isEmpty() || hasSize) {
-      int from = sample * format.size();
-      return new Image(
-          format.channels,
-          format.height,
-          format.width,
-          Arrays.copyOfRange(bytes, from, from + format.size()));
+      return stored(sample);
     }
     try {
       return samples.get(sample).file.decode(Math.max(wanted.height, wanted.width));
@@ -322,6 +347,10 @@ public final class Images implements Samples {
 
   @Override
   public void copy(int sample, float[] target, int offset) {
-    values.copy(sample, target, offset);
+    if (lowBytes.length == 0) {
+      values.copy(sample, target, offset);
+    } else {
+      stored(sample).copy(target, offset);
+    }
   }
 }

@@ -26,7 +26,8 @@ class ImageTest {
           8 | 246 135
           """)
   void turnsPhotosAsTheCameraWasHeld(int orientation, String rows) {
-    Image upright = new Image(1, 3, 2, new byte[] {1, 2, 3, 4, 5, 6}).turned(orientation);
+    Image upright =
+        new Image(1, 3, 2, new byte[] {1, 2, 3, 4, 5, 6}, new byte[0]).turned(orientation);
     assertThat(upright.pixels())
         .containsExactly(rows.replace(" ", "").chars().map(c -> c - '0').toArray());
     assertThat(upright.height()).isEqualTo(rows.split(" ").length);
