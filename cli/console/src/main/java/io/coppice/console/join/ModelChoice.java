@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.console.card.ModelCard;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
@@ -49,6 +50,11 @@ record ModelChoice(
       kept.testOn(own, isUnseen);
     }
     Optional<String> objection = old.flatMap(card -> objection(card, common, doubt.isEmpty()));
+    if (objection.isEmpty() && (doubt.isPresent() || !isUnseen)) {
+      objection =
+          old.filter(card -> isWorseBranch(common, card))
+              .map(_ -> "is clearly worse on the operator's test data");
+    }
     if (objection.isEmpty() && doubt.isEmpty()) {
       objection = best.flatMap(name -> loss(isUnseen ? kept : common, name));
     }
@@ -101,6 +107,23 @@ record ModelChoice(
     return canCompare || offered.isTested() || !old.isTested()
         ? Optional.empty()
         : Optional.of("was not tested");
+  }
+
+  /** A run compares itself only with its start, which may be older than the best model. */
+  private static boolean isWorseBranch(ModelCard offered, ModelCard best) {
+    for (JsonNode run : offered.json().path("lineage")) {
+      if (run.asText().equals(best.model().run())) {
+        return false;
+      }
+    }
+    return isBelow(offered, best, "/public/accuracy")
+        || isBelow(best, offered, "/public/meanAbsoluteError");
+  }
+
+  /** Whether both cards have a confidence interval there, and the first lies wholly lower. */
+  private static boolean isBelow(ModelCard one, ModelCard other, String figure) {
+    return one.json().at(figure + "/high").asDouble(Double.NaN)
+        < other.json().at(figure + "/low").asDouble(Double.NaN);
   }
 
   private Optional<String> loss(ModelCard offered, String best) {

@@ -122,6 +122,20 @@ class ModelChoiceTest {
   }
 
   @Test
+  void withoutTestDataAWorseBranchLosesByThePublicTest() throws IOException {
+    hasTestData = false;
+    ModelCard best = model("s1", 100);
+    best.json().withObject("/public/accuracy").put("low", 0.9).put("high", 0.94);
+    ModelCard worse = model("s2", 101);
+    worse.json().withObject("/public/accuracy").put("low", 0.85).put("high", 0.89);
+    offer(best);
+
+    assertThat(offer(worse)).isEqualTo("s1");
+    worse.json().putArray("lineage").add("s2").add("s1");
+    assertThat(offer(worse)).as("it has beaten s1 on newer data").isEqualTo("s2.2");
+  }
+
+  @Test
   void newClassesCountAndStay() throws IOException {
     offer(model("s1", 100));
     labels = x -> x < 100 ? "a" : x < 150 ? "b" : "c";

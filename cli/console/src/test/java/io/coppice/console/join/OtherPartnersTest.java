@@ -117,6 +117,18 @@ class OtherPartnersTest {
   }
 
   @Test
+  void modelWithoutTheOwnKeeperNeedsTheOwnersYes() {
+    sets.add(PartnerSets.YES, set("a b c d"));
+    FinishedRuns runs = new FinishedRuns(sets.home(), null, _ -> {});
+    RunDefinition forged = keptBy("b c", "a b c d", 4, false);
+    assertThat(runs.isOwn(forged)).isFalse();
+
+    sets.add(PartnerSets.RELY, set("b c"));
+
+    assertThat(runs.isOwn(forged)).isTrue();
+  }
+
+  @Test
   void relianceEndsWithAKeepersKey() throws InterruptedException {
     sets.add(PartnerSets.RELY, set("b c"));
     RunDefinition begun = keptBy("b c", "a b c d", 4, true);
