@@ -9,7 +9,7 @@ package io.coppice.learning.engine;
 public record KernelPolicy(double crossover) {
 
   /**
-   * Where sparse and dense are about equally fast in the larger layers (docs/performance.md). The
+   * Where sparse and dense are about equally fast in the larger layers (docs/architecture.md). The
    * same on all machines, so that a seed always gives the same model.
    */
   public static final KernelPolicy USUAL = new KernelPolicy(0.45);
