@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
-/** Measures how soon a browser with an empty cache shows a run that continues (docs/page.md). */
+/** Measures how soon a browser with an empty cache shows a run that continues (CONTRIBUTING.md). */
 @EnabledIfSystemProperty(named = PageSpeedTest.ADDRESS, matches = ".+")
 class PageSpeedTest {
 

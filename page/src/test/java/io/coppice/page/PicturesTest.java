@@ -37,7 +37,7 @@ import javax.imageio.stream.ImageOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
-/** Takes the pictures of a run for the documentation (docs/page.md). */
+/** Takes the pictures of a run for the documentation (CONTRIBUTING.md). */
 @EnabledIfSystemProperty(named = PicturesTest.LOG, matches = ".+")
 class PicturesTest {
 
