@@ -14,6 +14,7 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.TextTable;
@@ -45,7 +46,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     DataSpec spec = data.spec();
     RunDraft draft = new RunDraft().onlyChecked();
     boolean arePhotos = DataDefaults.takesMobileNet(data, draft);
-    boolean needsMlp = !arePhotos && data.height() > 1 && !DataDefaults.fitsLenet(data);
+    boolean needsMlp = !arePhotos && data.height() > 1 && !TrainingDefaults.fitsLenet(data);
     if (needsMlp) {
       draft.set("model.network=mlp");
     }

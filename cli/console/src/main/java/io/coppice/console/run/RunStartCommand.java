@@ -18,6 +18,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
+import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.RecordPrivacy;
 import io.coppice.run.user.Figures;
@@ -140,7 +141,7 @@ final class RunStartCommand extends Subcommand {
     }
     draft.aboutNetwork().ifPresent(notes::add);
     notes.forEach(out::println);
-    DataDefaults.explain(choices, draft, out);
+    TrainingDefaults.explain(choices, draft, out);
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       tellOfNoise(RunDefinition.of(run, 0), next);
     }
@@ -230,10 +231,10 @@ final class RunStartCommand extends Subcommand {
 
   private RunDraft suit(RunDraft draft, Dataset own, DataSpec proposed, int samples, int ofAgent) {
     RunDraft suited = DataDefaults.of(draft, own, proposed);
-    if (DataDefaults.exist(own, samples)) {
+    if (TrainingDefaults.exist(own, samples)) {
       choices =
-          DataDefaults.training(suited, own, samples, ofAgent).stream()
-              .filter(choice -> DataDefaults.isOpen(choice, draft))
+          TrainingDefaults.of(suited, own, samples, ofAgent).stream()
+              .filter(choice -> TrainingDefaults.isOpen(choice, draft))
               .toList();
       for (Choice choice : choices) {
         suited = suited.orElse(choice.key(), choice.value());

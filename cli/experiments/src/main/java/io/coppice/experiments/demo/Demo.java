@@ -14,8 +14,8 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
-import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.RunModels;
@@ -85,7 +85,7 @@ public record Demo(
         && !draft.solves()) {
       warnOfFewSamples(shares, run.getTraining().getBatchSize());
     }
-    DataDefaults.explain(data.choices(), draft, out);
+    TrainingDefaults.explain(data.choices(), draft, out);
     Interruptible.run(
         () -> {
           try (Federation federation = Federation.start(directory, port, data.test(), out)) {

@@ -15,6 +15,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Failures;
@@ -151,11 +152,11 @@ public final class LocalData {
     this.test =
         all.subset(
             IntStream.iterate(0, i -> i < all.size(), i -> i + options.testEvery()).toArray());
-    boolean hasDefaults = DataDefaults.exist(found, samples(parts));
+    boolean hasDefaults = TrainingDefaults.exist(found, samples(parts));
     // Few groups cannot be shared unevenly, and numbers have no classes to share.
     int groups = found.groups().length;
     boolean isEven =
-        DataDefaults.areSharedEvenly(found, samples(parts))
+        TrainingDefaults.areSharedEvenly(found, samples(parts))
             || found.target().isPresent()
             || 2 * groups <= found.size();
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
@@ -169,7 +170,7 @@ public final class LocalData {
         Stream.concat(
                 hasDefaults ? choices(parts, draft).stream() : sites.agents().stream(),
                 sites.weights(draft).stream())
-            .filter(choice -> DataDefaults.isOpen(choice, draft))
+            .filter(choice -> TrainingDefaults.isOpen(choice, draft))
             .toList();
 
     this.notes =
@@ -185,12 +186,12 @@ public final class LocalData {
   private List<Choice> choices(Datasets.Parts parts, RunDraft draft) {
     int rows = samples(parts);
     Choice agents =
-        sites.agents().orElseGet(() -> DataDefaults.agents(rows, train.groups().length));
+        sites.agents().orElseGet(() -> TrainingDefaults.agents(rows, train.groups().length));
     String expected = draft.text(agents.key()).orElse(agents.value());
     int count = expected.matches("[1-9]\\d{0,8}") ? Integer.parseInt(expected) : 1;
     return Stream.concat(
             Stream.of(agents),
-            DataDefaults.training(
+            TrainingDefaults.of(
                 DataDefaults.of(draft, train, proposal.spec()), train, rows, train.size() / count)
                 .stream())
         .toList();

@@ -1,24 +1,21 @@
 package io.coppice.run.draft;
 
+import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.NETWORK;
+
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
-import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
-import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.Algorithm;
-import io.coppice.run.Choice;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
-import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -27,27 +24,15 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * Derives settings from data: how agents prepare it, the network's input, and for people's own
- * tables also how long to train.
- */
+/** Derives settings from data: how agents prepare it, and the network's input. */
 public final class DataDefaults {
 
-  /** Tables with fewer rows are small: few agents and rounds are enough. */
-  private static final int SMALL = 1000;
-
   private static final int LEAST_PUBLISHED = 20;
-  private static final String DECAY = "training.weight-decay";
-  private static final String FILE = "model.file";
-  private static final String NETWORK = "model.network";
 
   /** The longer side of a photo has at least so many pixels. Digits and icons have fewer. */
   private static final int PHOTO = 48;
 
   private static final int LENET_SIDE = 32;
-
-  /** With fewer images, the agent that prunes first would learn its own by heart. */
-  private static final int FEW_IMAGES = 10_000;
 
   /** What happens instead of federated statistics. */
   public static final String WITHOUT_STATISTICS =
@@ -64,7 +49,7 @@ public final class DataDefaults {
    */
   public static RunDraft of(RunDraft draft, Dataset data, DataSpec proposed) {
     DataSpec spec =
-        preparation(draft)
+        NetworkFile.preparation(draft)
             .map(own -> withClasses(own, proposed, draft))
             .orElseGet(() -> inputs(proposed, data, draft));
     DataSpec described = described(spec, data, draft);
@@ -82,15 +67,17 @@ public final class DataDefaults {
       }
       return counted.orElse(NETWORK, MobileNet.NAME);
     }
-    if (counted.hasNewHead() && input.isLike(layers(draft).orElseThrow().input())) {
+    if (counted.hasNewHead() && input.isLike(NetworkFile.layers(draft).orElseThrow().input())) {
       boolean isScalingUnknown =
-          preparation(draft).isEmpty() && !scalesInput(draft) && data.samples().areImages();
+          NetworkFile.preparation(draft).isEmpty()
+              && !NetworkFile.scalesInput(draft)
+              && data.samples().areImages();
       return isScalingUnknown && channels == 3
           ? counted.preparing(withAllowedShares(described, draft).scaledBy(PixelScaling.IMAGENET))
           : counted;
     }
     if (draft.text(FILE).isPresent()) { // the file defines the input
-      checkFits(input, classes, spec.areNumbered(), Path.of(draft.text(FILE).get()));
+      NetworkFile.checkFits(input, classes, spec.areNumbered(), Path.of(draft.text(FILE).get()));
       return suited;
     }
     return spec.columns().isEmpty() || data.width() > 1
@@ -100,7 +87,7 @@ public final class DataDefaults {
 
   /** An exported model for images gets the data's classes if it lacks one of them. */
   private static DataSpec withClasses(DataSpec own, DataSpec proposed, RunDraft draft) {
-    return Pretrained.file(draft).isEmpty()
+    return NetworkFile.backbone(draft).isEmpty()
             || own.target().isPresent()
             || own.classes().containsAll(proposed.classes())
         ? own
@@ -134,7 +121,7 @@ public final class DataDefaults {
   }
 
   /** Whether the user has chosen a network that takes one input for each number. */
-  private static boolean hasOtherNetwork(RunDraft draft) {
+  static boolean hasOtherNetwork(RunDraft draft) {
     return draft.text(FILE).isPresent() || !draft.text(NETWORK).orElse("tabular").equals("tabular");
   }
 
@@ -142,7 +129,7 @@ public final class DataDefaults {
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
     // A network from a file may be trained already, so it gets pixels as they are.
     boolean takesPixels = data.areResizable() && draft.text(FILE).isPresent();
-    if (takesPixels || takesMobileNet(data, draft) || scalesInput(draft)) {
+    if (takesPixels || takesMobileNet(data, draft) || NetworkFile.scalesInput(draft)) {
       return proposed.unscaled();
     }
     return hasOtherNetwork(draft) || data.width() > 1 ? proposed.withoutRamps() : proposed;
@@ -216,21 +203,14 @@ public final class DataDefaults {
 
   /** A copy of a draft with the columns and classes of the model that it continues, if any. */
   public static RunDraft ofModel(RunDraft draft) {
-    return preparation(draft).map(draft::preparing).orElse(draft);
+    return NetworkFile.preparation(draft).map(draft::preparing).orElse(draft);
   }
 
   /** The column with the classes, if the user names it, or the model to continue. */
   public static Optional<String> label(RunDraft draft) {
-    return draft.text("data.label").or(() -> preparation(draft).flatMap(DataSpec::label));
-  }
-
-  /** A model that was exported from a run knows its columns and classes. */
-  static Optional<DataSpec> preparation(RunDraft draft) {
-    try {
-      return onnxFile(draft).flatMap(OnnxNetwork::preparation);
-    } catch (IllegalArgumentException e) {
-      return Optional.empty(); // the draft says what is wrong with the file
-    }
+    return draft
+        .text("data.label")
+        .or(() -> NetworkFile.preparation(draft).flatMap(DataSpec::label));
   }
 
   /**
@@ -285,7 +265,7 @@ public final class DataDefaults {
 
   /** What the draft's network takes; empty if the data decides it. */
   static Optional<Shape> input(RunDraft draft) {
-    return layers(draft)
+    return NetworkFile.layers(draft)
         .map(LayerStack::input)
         .or(
             () ->
@@ -308,186 +288,5 @@ public final class DataDefaults {
     return numbers.size() == 3
         ? Optional.of(new Shape(numbers.get(0), numbers.get(1), numbers.get(2)))
         : Optional.empty();
-  }
-
-  /** Whether the draft's network scales its input itself, as pipelines of scikit-learn do. */
-  private static boolean scalesInput(RunDraft draft) {
-    return layers(draft).filter(stack -> stack.scalesInput() || scalesPixels(stack)).isPresent();
-  }
-
-  /** The same factor for all channels is read as an activation. */
-  private static boolean scalesPixels(LayerStack stack) {
-    return stack.input().height() > 1 && stack.layers().getFirst() instanceof LayerSpec.Activation;
-  }
-
-  /** The layers of the user's file, to ask about its input. It may lack a head. */
-  static Optional<LayerStack> layers(RunDraft draft) {
-    return Pretrained.file(draft)
-        .map(own -> UserError.reading("--model", () -> own.withHead(2).architecture()))
-        .or(() -> onnxFile(draft).map(DataDefaults::network))
-        .map(Architecture::stack);
-  }
-
-  static Optional<Path> onnxFile(RunDraft draft) {
-    return draft.text(FILE).filter(file -> file.matches("(?i).*\\.onnx")).map(Path::of);
-  }
-
-  private static Architecture network(Path file) {
-    return UserError.reading("--model", () -> OnnxNetwork.read(file).architecture());
-  }
-
-  /**
-   * Whether {@link #training} has defaults for these data: tables, and few images. The others suit
-   * large sets of images.
-   *
-   * @param samples of all agents
-   */
-  public static boolean exist(Dataset data, int samples) {
-    return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
-  }
-
-  /** Whether agents in one process get the same mix of classes: tables, and very few images. */
-  public static boolean areSharedEvenly(Dataset data, int samples) {
-    return data.height() == 1 || samples < SMALL;
-  }
-
-  /**
-   * Number of agents that share a table in one process.
-   *
-   * @param groups of samples that stay together; each agent needs one
-   */
-  public static Choice agents(int rows, int groups) {
-    int usual = rows < SMALL ? 3 : 10;
-    String reason = rows < SMALL ? "fewer than 1,000 rows" : "at least 1,000 rows";
-    return new Choice(
-        "agents.expected",
-        String.valueOf(Math.min(usual, groups)),
-        groups < usual ? "one for each group of samples" : reason);
-  }
-
-  /**
-   * How to train on a table, or on few images.
-   *
-   * @param draft from {@link #of}
-   * @param data gives the network
-   * @param rows of all agents
-   * @param ofAgent rows of each agent
-   */
-  public static List<Choice> training(RunDraft draft, Dataset data, int rows, int ofAgent) {
-    if (draft.solves()) {
-      return List.of();
-    }
-    int batch =
-        ofAgent < 100
-            ? Math.clamp(data.size(), 1, 10)
-            : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
-    // A number to predict allows only half the step size.
-    int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
-    int steps = Math.clamp((long) epochs * (ofAgent / batch), 20, 50 * epochs);
-    String size = String.format("%,d samples per agent", ofAgent);
-    List<Choice> choices =
-        List.of(
-            takesMobileNet(data, draft)
-                ? new Choice(NETWORK, MobileNet.NAME, "these are photos")
-                : network(data),
-            new Choice("training.batch", String.valueOf(batch), size),
-            new Choice("training.local-steps", String.valueOf(steps), size),
-            rounds(data, rows),
-            new Choice("pruning.initial", "false", "the network is small"));
-    if (data.areResizable() && input(draft).isEmpty() && !takesMobileNet(data, draft)) {
-      String shape = List.of(data.channels(), data.height(), data.width()).toString();
-      return Stream.concat(
-              choices.stream(),
-              Stream.of(new Choice("model.input", shape, "channels, height, width")))
-          .toList();
-    }
-    return areRows(data)
-        ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows, data.classes()))).toList()
-        : choices;
-  }
-
-  /** Whether each sample is one row of a table. */
-  private static boolean areRows(Dataset data) {
-    return !data.features().isEmpty() && data.width() == 1;
-  }
-
-  /**
-   * A Gaussian prior on the weights counts less with each row. With many classes, each has a weak
-   * gradient, which the same decay would erase.
-   */
-  private static Choice weightDecay(int rows, int classes) {
-    double ofClass = 2.0 / Math.max(2, classes);
-    double decay = Moments.rounded(Math.min(0.03, 15.0 / rows) * ofClass * ofClass, 2);
-    return new Choice(DECAY, Notation.plain(decay), String.format("%,d rows in all", rows));
-  }
-
-  private static Choice rounds(Dataset data, int rows) {
-    if (rows >= SMALL) {
-      return new Choice("rounds", "50", data.height() == 1 ? "a table" : "few images");
-    }
-    return new Choice("rounds", "30", data.height() == 1 ? "a small table" : "few images");
-  }
-
-  private static Choice network(Dataset data) {
-    if (data.height() == 1) {
-      return new Choice(NETWORK, areRows(data) ? "tabular" : "mlp", "it is a table");
-    }
-    return fitsLenet(data)
-        ? new Choice(NETWORK, "lenet5", "these are images")
-        : new Choice(NETWORK, "mlp", "the images are too small for others");
-  }
-
-  /** Whether images are large enough for the usual network. */
-  public static boolean fitsLenet(Dataset data) {
-    try {
-      new Architecture("lenet5", data.channels(), data.height(), data.width(), 2);
-      return true;
-    } catch (IllegalArgumentException e) {
-      return false;
-    }
-  }
-
-  /** Whether a choice counts, because nobody has made another one. */
-  public static boolean isOpen(Choice choice, RunDraft draft) {
-    boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
-    boolean isFixed = choice.key().startsWith("training.") && draft.hasDifferentialPrivacy();
-    boolean isForeign = choice.key().equals(DECAY) && hasOtherNetwork(draft);
-    return !isInFile && !isForeign && !isFixed && draft.text(choice.key()).isEmpty();
-  }
-
-  /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */
-  public static void explain(List<Choice> choices, RunDraft draft, PrintWriter out) {
-    explain("Chosen for this data; options change it", choices, 21, out);
-    explain(
-        "Follows from " + draft.algorithm().orElse(Settings.EPSILON),
-        draft.algorithmChoices(),
-        29,
-        out);
-  }
-
-  private static void explain(String title, List<Choice> choices, int width, PrintWriter out) {
-    if (!choices.isEmpty()) {
-      out.printf("%n%s:%n", title);
-      choices.forEach(
-          c -> out.printf("  %-" + width + "s %-7s %s%n", c.key(), c.value(), c.reason()));
-      out.println();
-      out.flush();
-    }
-  }
-
-  private static void checkFits(Shape found, int classes, boolean isNumbered, Path file) {
-    Architecture network = network(file);
-    Shape taken = network.stack().input();
-    if (!found.isLike(taken) || classes > network.classes()) {
-      throw UserError.badInput(
-          "--data has samples of %s in %d classes; %s takes %s and knows %d classes.",
-          found, classes, file.getFileName(), taken, network.classes());
-    }
-    if (classes < network.classes() && !isNumbered) {
-      throw UserError.badInput(
-          "--data has %d classes; %s knows %d; name all of them, in its order: --set"
-              + " data.classes=[a, b, ...].",
-          classes, file.getFileName(), network.classes());
-    }
   }
 }

@@ -1,5 +1,8 @@
 package io.coppice.run.draft;
 
+import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.NETWORK;
+
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
@@ -19,8 +22,6 @@ import java.util.Optional;
  */
 final class Pretrained {
 
-  private static final String FILE = "model.file";
-
   private Pretrained() {}
 
   /** Whether a draft starts from the makers' weights. A run that continues has its own. */
@@ -28,34 +29,23 @@ final class Pretrained {
     return draft
         .text(FILE)
         .map(file -> file.matches("(?i).*\\.tflite"))
-        .orElse(
-            !draft.continues()
-                && draft.chosen("model.network").equals(Optional.of(MobileNet.NAME)));
-  }
-
-  /** The user's network, if it is for images. */
-  static Optional<Backbone> file(RunDraft draft) {
-    try {
-      return DataDefaults.onnxFile(draft).map(draft::backbone).filter(Backbone::takesImages);
-    } catch (IllegalArgumentException e) {
-      return Optional.empty(); // the draft says what is wrong with the file
-    }
+        .orElse(!draft.continues() && draft.chosen(NETWORK).equals(Optional.of(MobileNet.NAME)));
   }
 
   /** The user's network, if its outputs are not the draft's classes. */
   static Optional<Backbone> unfitFile(RunDraft draft) {
-    return file(draft).filter(network -> isUnfit(network, draft));
+    return NetworkFile.backbone(draft).filter(network -> isUnfit(network, draft));
   }
 
   /** Whether the user's network is the result of a run that gave it a new head. */
   static boolean isSolved(RunDraft draft) {
-    return file(draft).filter(Backbone::hasAddedHead).isPresent();
+    return NetworkFile.backbone(draft).filter(Backbone::hasAddedHead).isPresent();
   }
 
   /** Whether the user's network has no channels to cut, or has lost them in an earlier run. */
   static boolean staysWhole(RunDraft draft) {
     return (isSolved(draft) && !Continuation.hasDensity(draft))
-        || DataDefaults.layers(draft).map(ChannelSurgeon::layers).filter(List::isEmpty).isPresent();
+        || NetworkFile.layers(draft).map(ChannelSurgeon::layers).filter(List::isEmpty).isPresent();
   }
 
   private static boolean isUnfit(Backbone network, RunDraft draft) {
@@ -63,7 +53,7 @@ final class Pretrained {
     // Users may rename the classes of an exported model.
     boolean hasOthers =
         draft.text("data.classes").or(() -> draft.text("model.classes")).isEmpty()
-            && DataDefaults.preparation(draft)
+            && NetworkFile.preparation(draft)
                 .filter(own -> !own.classes().equals(classes))
                 .isPresent();
     return classes.size() > 1 && (hasOthers || !network.hasClasses(classes.size()));
@@ -91,7 +81,8 @@ final class Pretrained {
               + " \"data.classes=[a, b]\".");
     }
     return UserError.reading(
-        "--model", () -> file(draft).orElseGet(() -> mobileNet(draft)).withHead(classes));
+        "--model",
+        () -> NetworkFile.backbone(draft).orElseGet(() -> mobileNet(draft)).withHead(classes));
   }
 
   private static Backbone mobileNet(RunDraft draft) {
@@ -144,7 +135,7 @@ final class Pretrained {
 
   /** Says how much of the user's network a cut cannot reach. */
   static Optional<String> wholeLayers(RunDraft draft) {
-    return DataDefaults.layers(draft)
+    return NetworkFile.layers(draft)
         .filter(_ -> draft.solves() && !isSolved(draft))
         .map(
             stack ->

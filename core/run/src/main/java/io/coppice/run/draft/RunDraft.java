@@ -1,5 +1,8 @@
 package io.coppice.run.draft;
 
+import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.NETWORK;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -69,7 +72,6 @@ public final class RunDraft {
   private static final String POLICY = "pruning.policy";
   private static final String TRUSTED_KEYS = "agents.trusted-keys";
   private static final String PRIVACY = "privacy";
-  private static final String FILE = "model.file";
   private static final String PATIENCE = "evaluation.patience";
 
   /**
@@ -445,7 +447,7 @@ public final class RunDraft {
     DataSpec data = readData(found);
     // Columns that were written by hand, or by an earlier version, have no ramps.
     boolean wantsRamps =
-        given.containsKey("data.columns") && "tabular".equals(chosen("model.network").orElse(""));
+        given.containsKey("data.columns") && "tabular".equals(chosen(NETWORK).orElse(""));
     run.setData(LogData.write(wantsRamps ? data.bounded() : data));
     Map<String, String> chosen = new HashMap<>(defaults);
     algorithmChoices().forEach(choice -> chosen.put(choice.key(), choice.value()));

@@ -60,6 +60,8 @@ public final class Settings {
   private static final double RECORDS_RANGE = 1000;
 
   public static final String ALGORITHM = "algorithm";
+  public static final String FILE = "model.file";
+  public static final String NETWORK = "model.network";
   public static final String BITS = "encoding.bits";
   public static final String EPSILON = "privacy.epsilon";
   public static final String LONG_SUMS = "training.long-sums";

@@ -48,8 +48,8 @@ class DataDefaultsTest {
   void trainingFollowsFromTheSizeOfATable(
       int rows, int ofAgent, String agents, String batch, String steps, String rounds, String decay)
       throws IOException {
-    assertThat(DataDefaults.agents(rows, rows).value()).isEqualTo(agents);
-    assertThat(DataDefaults.training(new RunDraft(), table(10), rows, ofAgent))
+    assertThat(TrainingDefaults.agents(rows, rows).value()).isEqualTo(agents);
+    assertThat(TrainingDefaults.of(new RunDraft(), table(10), rows, ofAgent))
         .extracting(Choice::value)
         .containsExactly("tabular", batch, steps, rounds, "false", decay);
   }

@@ -46,9 +46,11 @@ class TableTrainingTest {
 
   private static RunDefinition define(Dataset data, RunDraft given) {
     RunDraft draft = DataDefaults.of(given, data, data.spec());
-    for (Choice choice : DataDefaults.training(new RunDraft(), data, data.size(), data.size())) {
+    for (Choice choice : TrainingDefaults.of(new RunDraft(), data, data.size(), data.size())) {
       draft =
-          DataDefaults.isOpen(choice, given) ? draft.orElse(choice.key(), choice.value()) : draft;
+          TrainingDefaults.isOpen(choice, given)
+              ? draft.orElse(choice.key(), choice.value())
+              : draft;
     }
     return RunDefinition.of(draft.complete().build(), 0);
   }

@@ -1,0 +1,170 @@
+package io.coppice.run.draft;
+
+import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.NETWORK;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.onnx.MobileNet;
+import io.coppice.run.Choice;
+import io.coppice.run.settings.Settings;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Derives from the size of a table, or of few images, which network to train and for how long. */
+public final class TrainingDefaults {
+
+  /** Tables with fewer rows are small: few agents and rounds are enough. */
+  private static final int SMALL = 1000;
+
+  /** With fewer images, the agent that prunes first would learn its own by heart. */
+  private static final int FEW_IMAGES = 10_000;
+
+  private static final String DECAY = "training.weight-decay";
+
+  private TrainingDefaults() {}
+
+  /**
+   * Whether {@link #of} has defaults for these data: tables, and few images. The others suit large
+   * sets of images.
+   *
+   * @param samples of all agents
+   */
+  public static boolean exist(Dataset data, int samples) {
+    return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
+  }
+
+  /** Whether agents in one process get the same mix of classes: tables, and very few images. */
+  public static boolean areSharedEvenly(Dataset data, int samples) {
+    return data.height() == 1 || samples < SMALL;
+  }
+
+  /**
+   * Number of agents that share a table in one process.
+   *
+   * @param groups of samples that stay together; each agent needs one
+   */
+  public static Choice agents(int rows, int groups) {
+    int usual = rows < SMALL ? 3 : 10;
+    String reason = rows < SMALL ? "fewer than 1,000 rows" : "at least 1,000 rows";
+    return new Choice(
+        "agents.expected",
+        String.valueOf(Math.min(usual, groups)),
+        groups < usual ? "one for each group of samples" : reason);
+  }
+
+  /**
+   * How to train on a table, or on few images.
+   *
+   * @param draft from {@link DataDefaults#of}
+   * @param data gives the network
+   * @param rows of all agents
+   * @param ofAgent rows of each agent
+   */
+  public static List<Choice> of(RunDraft draft, Dataset data, int rows, int ofAgent) {
+    if (draft.solves()) {
+      return List.of();
+    }
+    int batch =
+        ofAgent < 100
+            ? Math.clamp(data.size(), 1, 10)
+            : ofAgent < SMALL ? 20 : ofAgent < 20_000 ? 50 : 100;
+    // A number to predict allows only half the step size.
+    int epochs = areRows(data) && data.target().isPresent() ? 2 : 1;
+    int steps = Math.clamp((long) epochs * (ofAgent / batch), 20, 50 * epochs);
+    String size = String.format("%,d samples per agent", ofAgent);
+    List<Choice> choices =
+        List.of(
+            DataDefaults.takesMobileNet(data, draft)
+                ? new Choice(NETWORK, MobileNet.NAME, "these are photos")
+                : network(data),
+            new Choice("training.batch", String.valueOf(batch), size),
+            new Choice("training.local-steps", String.valueOf(steps), size),
+            rounds(data, rows),
+            new Choice("pruning.initial", "false", "the network is small"));
+    if (data.areResizable()
+        && DataDefaults.input(draft).isEmpty()
+        && !DataDefaults.takesMobileNet(data, draft)) {
+      String shape = List.of(data.channels(), data.height(), data.width()).toString();
+      return Stream.concat(
+              choices.stream(),
+              Stream.of(new Choice("model.input", shape, "channels, height, width")))
+          .toList();
+    }
+    return areRows(data)
+        ? Stream.concat(choices.stream(), Stream.of(weightDecay(rows, data.classes()))).toList()
+        : choices;
+  }
+
+  /** Whether each sample is one row of a table. */
+  private static boolean areRows(Dataset data) {
+    return !data.features().isEmpty() && data.width() == 1;
+  }
+
+  /**
+   * A Gaussian prior on the weights counts less with each row. With many classes, each has a weak
+   * gradient, which the same decay would erase.
+   */
+  private static Choice weightDecay(int rows, int classes) {
+    double ofClass = 2.0 / Math.max(2, classes);
+    double decay = Moments.rounded(Math.min(0.03, 15.0 / rows) * ofClass * ofClass, 2);
+    return new Choice(DECAY, Notation.plain(decay), String.format("%,d rows in all", rows));
+  }
+
+  private static Choice rounds(Dataset data, int rows) {
+    if (rows >= SMALL) {
+      return new Choice("rounds", "50", data.height() == 1 ? "a table" : "few images");
+    }
+    return new Choice("rounds", "30", data.height() == 1 ? "a small table" : "few images");
+  }
+
+  private static Choice network(Dataset data) {
+    if (data.height() == 1) {
+      return new Choice(NETWORK, areRows(data) ? "tabular" : "mlp", "it is a table");
+    }
+    return fitsLenet(data)
+        ? new Choice(NETWORK, "lenet5", "these are images")
+        : new Choice(NETWORK, "mlp", "the images are too small for others");
+  }
+
+  /** Whether images are large enough for the usual network. */
+  public static boolean fitsLenet(Dataset data) {
+    try {
+      new Architecture("lenet5", data.channels(), data.height(), data.width(), 2);
+      return true;
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
+  }
+
+  /** Whether a choice counts, because nobody has made another one. */
+  public static boolean isOpen(Choice choice, RunDraft draft) {
+    boolean isInFile = choice.key().startsWith("model.") && draft.text(FILE).isPresent();
+    boolean isFixed = choice.key().startsWith("training.") && draft.hasDifferentialPrivacy();
+    boolean isForeign = choice.key().equals(DECAY) && DataDefaults.hasOtherNetwork(draft);
+    return !isInFile && !isForeign && !isFixed && draft.text(choice.key()).isEmpty();
+  }
+
+  /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */
+  public static void explain(List<Choice> choices, RunDraft draft, PrintWriter out) {
+    explain("Chosen for this data; options change it", choices, 21, out);
+    explain(
+        "Follows from " + draft.algorithm().orElse(Settings.EPSILON),
+        draft.algorithmChoices(),
+        29,
+        out);
+  }
+
+  private static void explain(String title, List<Choice> choices, int width, PrintWriter out) {
+    if (!choices.isEmpty()) {
+      out.printf("%n%s:%n", title);
+      choices.forEach(
+          c -> out.printf("  %-" + width + "s %-7s %s%n", c.key(), c.value(), c.reason()));
+      out.println();
+      out.flush();
+    }
+  }
+}
