@@ -8,6 +8,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.AbsenceReason;
@@ -72,7 +73,7 @@ public final class Budget {
 
   private record Key(String run, String definition, String keepers) {
     Key(RunDefinition run, String keepers) {
-      this(run.id(), Digests.hex(ContentDigest.of(run.definition())), keepers);
+      this(run.id(), Consent.digest(run.definition()), keepers);
     }
   }
 

@@ -196,7 +196,7 @@ class PageTest {
       run.playRound(0.08745); // the loss is 0.91255, or a little less in binary
       Page page = context.newPage();
       page.navigate(address("run/figures?table="));
-      RunView view = RunView.of(log, List.of(run.run())).getFirst();
+      RunView view = RunView.of(log, run.run());
       assertThat(page.locator("tbody tr")).hasCount(view.rounds().size());
       List<String> rows = page.locator("tbody tr").allInnerTexts();
       for (RoundProgress round : view.rounds()) {

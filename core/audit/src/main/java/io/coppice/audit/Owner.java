@@ -131,8 +131,7 @@ public final class Owner {
     boolean isComputed =
         (consent.definition().isEmpty() || checksForOthers)
             && !run.hasDifferentialPrivacy()
-            && definition.getModel() != null
-            && definition.getModel().getFrom() != null;
+            && run.continuesFrom().isPresent();
     Optional<String> fault =
         isComputed
             ? lineageFault(log, run)

@@ -186,7 +186,12 @@ public record RunDefinition(
 
   /** Whether aggregates are exact sums ({@link Values.Sum}) instead of means. */
   public boolean hasExactSums() {
-    return definition.getEncoding().getAggregate() == TensorEncoding.INT64;
+    return hasExactSums(definition);
+  }
+
+  /** The same for a definition that may be incomplete. */
+  public static boolean hasExactSums(TrainingRun run) {
+    return run.getEncoding().getAggregate() == TensorEncoding.INT64;
   }
 
   /**

@@ -167,7 +167,7 @@ class AlgorithmContractTest {
     RunLog log = runThrough(define("column-means", Kind.PRIVATE, "example"));
     assertThat(log.run().algorithm().outcome(log.run(), last(log)))
         .contains("age: 49.50\ndose: 4.50");
-    assertThat(RunView.of(ring.kafka(), List.of(log.run())).getFirst().finished()).isPresent();
+    assertThat(RunView.of(ring.kafka(), log.run()).finished()).isPresent();
   }
 
   @Test

@@ -19,7 +19,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.Digests;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -32,7 +31,6 @@ import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.ServerSocket;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -186,7 +184,7 @@ class ManyPartnersTest {
                 ring.serdes()
                     .updates
                     .serialize(Topic.UPDATES.name(ring.cluster().topicPrefix()), shard))
-        .map(value -> Digests.hex(ContentDigest.ofBytes(ByteBuffer.wrap(value))))
+        .map(value -> Digests.sha256(value))
         .filter(digest -> Files.exists(member.home.file("record-cache").resolve(digest)))
         .count();
   }

@@ -180,7 +180,7 @@ class PrivateRunTest {
       ring.stopAggregator();
       ring.deleteAggregatorState();
       ring.startAggregator();
-      RunView view = RunView.of(ring.kafka(), List.of(run)).getFirst();
+      RunView view = RunView.of(ring.kafka(), run);
       assertThat(view.isUnblinding()).isTrue();
       ring.await(
           "the other keepers have answered",
@@ -238,8 +238,7 @@ class PrivateRunTest {
       RunLog log = ring.await(run, "round 4 is closed", l -> l.hasClosed(4));
       assertThat(log.closed()).extracting(RoundClosed::getVoided).containsExactly(0, 0, 5, 5, 5);
       assertThat(ring.verify(run).violation()).isEmpty();
-      assertThat(RunView.of(ring.kafka(), List.of(run)).getFirst().standing())
-          .isEqualTo(RunView.Standing.VOID);
+      assertThat(RunView.of(ring.kafka(), run).standing()).isEqualTo(RunView.Standing.VOID);
     }
   }
 

@@ -290,9 +290,7 @@ class ProcessFaultsTest {
       ring.awaitAggregators(1);
       assertThat(ring.coordinatorOf(run)).isNotSameAs(aggregator);
       assertThat(
-              OpenRound.read(ring.kafka(), RunView.of(ring.kafka(), List.of(run)).getFirst())
-                  .orElseThrow()
-                  .missing())
+              OpenRound.read(ring.kafka(), RunView.of(ring.kafka(), run)).orElseThrow().missing())
           .containsExactly("west");
 
       keeper.start();

@@ -21,11 +21,9 @@ import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.Verdict;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -137,7 +135,7 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
   }
 
   private static String digest(Path file) throws IOException {
-    return Digests.hex(ContentDigest.ofBytes(ByteBuffer.wrap(Files.readAllBytes(file))));
+    return Digests.sha256(Files.readAllBytes(file));
   }
 
   public ModelCard warn(String sentence) {

@@ -10,7 +10,6 @@ import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
-import java.util.List;
 import java.util.Optional;
 
 /** Reads a model from a log. */
@@ -32,8 +31,7 @@ public final class LoggedModel {
             .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
-    return ModelCard.of(
-        find(open, run, round), open.log(), RunView.of(open.log(), List.of(run)).getFirst());
+    return ModelCard.of(find(open, run, round), open.log(), RunView.of(open.log(), run));
   }
 
   /** Folds the model of a run. */

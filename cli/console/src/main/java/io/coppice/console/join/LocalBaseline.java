@@ -106,7 +106,7 @@ final class LocalBaseline {
   private Optional<RunView> last(Instant at) {
     return log.runs().reversed().stream()
         .filter(finished::isOwn)
-        .map(run -> RunView.of(log, List.of(run)).getFirst())
+        .map(run -> RunView.of(log, run))
         .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())
         .filter(view -> view.finished().filter(end -> end.getFinishedAt().isBefore(at)).isPresent())
         .findFirst();

@@ -115,10 +115,7 @@ public final class TakingPart implements AutoCloseable {
     data.checkReading(run, this::say);
     run.continuesFrom()
         .flatMap(from -> log.find(Optional.of(from.getRun())))
-        .flatMap(
-            earlier ->
-                LabelCheck.doubt(
-                    log, RunView.of(log, List.of(earlier)).getFirst(), run, data.newest()))
+        .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
         .ifPresent(this::say);
     return run.hasDifferentialPrivacy()
         ? data.withNoise(run.id(), Protection.of(run, log::runs).promise(), this::say)

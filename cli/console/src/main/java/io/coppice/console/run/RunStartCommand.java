@@ -167,7 +167,7 @@ final class RunStartCommand extends Subcommand {
     }
     try (StopSignal stop = new StopSignal()) {
       RunDefinition defined = define(log, weights, run);
-      if (RunView.of(log, List.of(defined)).getFirst().finished().isPresent()) {
+      if (RunView.of(log, defined).finished().isPresent()) {
         out.printf(
             "The run is finished. To get its model:%n  %s model export %s --out model.onnx%s%n",
             Shell.coppice(), defined.id(), cluster.given());

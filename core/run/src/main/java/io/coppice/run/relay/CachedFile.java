@@ -2,7 +2,6 @@ package io.coppice.run.relay;
 
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.ContentDigest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
@@ -13,7 +12,6 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpTimeoutException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -72,7 +70,7 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
   }
 
   private boolean isRight(byte[] content) {
-    return Digests.hex(ContentDigest.ofBytes(ByteBuffer.wrap(content))).equals(sha256);
+    return Digests.sha256(content).equals(sha256);
   }
 
   private byte[] download(String alternative) {

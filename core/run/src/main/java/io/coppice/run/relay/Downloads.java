@@ -5,6 +5,7 @@ import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.run.relay.Wire.Index;
 import io.coppice.run.relay.Wire.Named;
+import io.coppice.run.user.Digests;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -111,7 +112,7 @@ final class Downloads {
         rest.get(value, start.length, value.length - start.length);
         if (value.length == first.length()) {
           missing.removeFirst();
-          if (!RecordCache.digest(value).equals(first.digest())) {
+          if (!Digests.sha256(value).equals(first.digest())) {
             if (!wrong.add(first)) {
               throw new RelayException(
                   0,

@@ -2,11 +2,9 @@ package io.coppice.run.relay;
 
 import io.coppice.run.relay.Wire.Named;
 import io.coppice.run.user.Digests;
-import io.coppice.schemas.ContentDigest;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
@@ -43,17 +41,13 @@ final class RecordCache {
     this.mostBytes = mostBytes;
   }
 
-  static String digest(byte[] value) {
-    return Digests.hex(ContentDigest.ofBytes(ByteBuffer.wrap(value)));
-  }
-
   /** The verified value, or else an unverified start of it, which may be empty. */
   byte[] read(Named value) {
     Path file = directory.resolve(value.digest());
     try (InputStream in = Files.newInputStream(file)) {
       byte[] bytes = in.readNBytes(value.length());
       var _ = file.toFile().setLastModified(System.currentTimeMillis());
-      return bytes.length < value.length() || digest(bytes).equals(value.digest())
+      return bytes.length < value.length() || Digests.sha256(bytes).equals(value.digest())
           ? bytes
           : new byte[0];
     } catch (IOException e) {

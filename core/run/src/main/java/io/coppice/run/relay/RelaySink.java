@@ -6,6 +6,7 @@ import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.run.relay.Wire.Written;
+import io.coppice.run.user.Digests;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -121,7 +122,7 @@ final class RelaySink implements RecordSink {
           records.stream()
               .map(Written::value)
               .filter(value -> value.length > Wire.LONGEST_INLINE)
-              .forEach(value -> relay.cache().write(RecordCache.digest(value), value));
+              .forEach(value -> relay.cache().write(Digests.sha256(value), value));
           return Long.parseLong(answer);
         }
         progress.reached(sent);

@@ -10,7 +10,6 @@ import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.List;
@@ -102,7 +101,7 @@ public record Consent(Optional<String> definition, int samples) {
               .formatted(run.getRunId(), run.getRunId(), digest.substring(0, LEAST_DIGITS)));
     }
     int used =
-        run.getEncoding().getAggregate() == TensorEncoding.INT64 // exact sums are over all samples
+        RunDefinition.hasExactSums(run) // exact sums are over all samples
             ? samples
             : run.getTraining().getLocalSteps() * run.getTraining().getBatchSize();
     return Rules.refusal(run)

@@ -148,8 +148,7 @@ public final class Rules {
   /** Why a run cannot be quantised, as the end of a sentence. */
   static Optional<String> againstBits(TrainingRun run, ParameterLayout layout) {
     Encodings encoding = run.getEncoding();
-    if (RunDefinition.hasDifferentialPrivacy(run)
-        || encoding.getAggregate() == TensorEncoding.INT64) {
+    if (RunDefinition.hasDifferentialPrivacy(run) || RunDefinition.hasExactSums(run)) {
       return Optional.of("with privacy.epsilon or exact sums");
     }
     if (layout.tensors().stream().anyMatch(tensor -> !tensor.role().learned())) {
@@ -167,7 +166,7 @@ public final class Rules {
   private void encodings() {
     TensorEncoding delta = run.getEncoding().getDelta();
     TensorEncoding importance = run.getEncoding().getImportance();
-    if (run.getEncoding().getAggregate() == TensorEncoding.INT64) {
+    if (RunDefinition.hasExactSums(run)) {
       expect(
           delta == TensorEncoding.INT64,
           "encoding.delta",

@@ -488,7 +488,7 @@ public final class Settings {
 
   /** Nobody knows how long the first sum is with noise, running statistics or a foreign network. */
   private static String usualLongSums(TrainingRun run) {
-    if (run.getPrivacy() == null || run.getEncoding().getAggregate() == TensorEncoding.INT64) {
+    if (run.getPrivacy() == null || RunDefinition.hasExactSums(run)) {
       return "take";
     }
     boolean isKnown =

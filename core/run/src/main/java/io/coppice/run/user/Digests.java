@@ -1,5 +1,6 @@
 package io.coppice.run.user;
 
+import io.coppice.schemas.ContentDigest;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import org.apache.kafka.common.utils.Utils;
@@ -20,5 +21,10 @@ public final class Digests {
   public static String brief(ByteBuffer digest) {
     String hex = hex(digest);
     return hex.isEmpty() ? "none" : hex.substring(0, Math.min(SHOWN_DIGITS, hex.length()));
+  }
+
+  /** The SHA-256 of some bytes, in hexadecimal. */
+  public static String sha256(byte[] bytes) {
+    return hex(ContentDigest.ofBytes(ByteBuffer.wrap(bytes)));
   }
 }

@@ -168,6 +168,11 @@ public final class RunView implements AutoCloseable {
     this.reader = reader;
   }
 
+  /** Reads the current state of a run. The view is not updated later. */
+  public static RunView of(Log log, RunDefinition run) {
+    return of(log, List.of(run)).getFirst();
+  }
+
   /** Reads the current state of several runs in one pass. The views are not updated later. */
   public static List<RunView> of(Log log, List<RunDefinition> runs) {
     Map<String, RunView> views = new LinkedHashMap<>();
@@ -380,7 +385,7 @@ public final class RunView implements AutoCloseable {
         && !view.isComplete()
         && Duration.between(finished.getFinishedAt(), Instant.now()).abs().toMinutes() < 1) {
       Thread.sleep(Duration.ofSeconds(1));
-      view = of(log, List.of(run)).getFirst();
+      view = of(log, run);
     }
     return view;
   }

@@ -6,12 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
 import io.coppice.run.user.Digests;
-import io.coppice.schemas.ContentDigest;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -68,7 +66,7 @@ class CachedFileTest {
   private static CachedFile file(String address, Object cache, String proxy) {
     return new CachedFile(
         URI.create("http://" + address),
-        Digests.hex(ContentDigest.ofBytes(ByteBuffer.wrap(CONTENT))),
+        Digests.sha256(CONTENT),
         Map.of("XDG_CACHE_HOME", cache.toString(), "HTTPS_PROXY", proxy));
   }
 

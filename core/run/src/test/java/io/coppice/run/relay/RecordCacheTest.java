@@ -3,6 +3,7 @@ package io.coppice.run.relay;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.log.Place;
+import io.coppice.run.user.Digests;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,7 +25,7 @@ class RecordCacheTest {
     List<Wire.Named> all = new ArrayList<>();
     for (int v = 0; v < 30; v++) {
       byte[] value = new byte[100_000 + v];
-      String digest = RecordCache.digest(value);
+      String digest = Digests.sha256(value);
       cache.write(digest, value);
       Files.setLastModifiedTime(directory.resolve(digest), FileTime.fromMillis(1000L * v));
       all.add(new Wire.Named(v, new Place(Topic.UPDATES, 0), v, value.length, digest));
