@@ -183,9 +183,7 @@ final class LocalBaseline {
         "Against alone: %s. Adapted against together: %s."
             .formatted(
                 Personalisation.text(found.kept().gain()),
-                Solve.isOf(run.definition())
-                    ? "a solved model is not adapted"
-                    : Personalisation.text(found.adaptationGain())));
+                Personalisation.text(found.adaptationGain())));
     return Optional.of(found.adapted().model()).filter(_ -> found.keepsAdapted());
   }
 

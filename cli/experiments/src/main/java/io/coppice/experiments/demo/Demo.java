@@ -12,7 +12,6 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.TrainingDefaults;
@@ -167,10 +166,7 @@ public record Demo(
       verify(log, defined);
       ObjectNode json = summary.json(view, data.toString());
       if (!data.trainBySite().isEmpty()) {
-        say(
-            Solve.isOf(defined.definition())
-                ? "%nEach site solves a head alone, for comparison. A solved model is not adapted ..."
-                : "%nEach site adapts the model to its data, and trains alone for comparison ...");
+        say("%nEach site adapts the model to its data, and trains alone for comparison ...");
         SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
         sites.print(out);
         json.set("sites", sites.json());

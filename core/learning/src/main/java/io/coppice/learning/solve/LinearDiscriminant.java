@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
@@ -36,6 +37,9 @@ public final class LinearDiscriminant implements Solver {
    * The logit of a class without images. Those of the others have a mean of 0, so it never wins.
    */
   private static final float UNSEEN = -8;
+
+  /** How much the common shares still count at a site, so that it recognises classes it lacks. */
+  private static final double COMMON_PRIOR = 0.1;
 
   private final LayerStack stack;
   private final ParameterTensor weight;
@@ -195,6 +199,65 @@ public final class LinearDiscriminant implements Solver {
       return solve(sums(images, before, full), before, full);
     } catch (ArithmeticException e) {
       throw new DataFormatException(e, "The images are too few, or all alike.");
+    }
+  }
+
+  /**
+   * Adapts a solved model to how frequent the classes are at one site, by Bayes' rule (label shift;
+   * Saerens et al., 2002). Only the biases change.
+   *
+   * @param images of that site; only their classes are read
+   * @return empty if the shares differ from the model's only by chance, or the model's are unknown
+   */
+  public Optional<float[]> withSharesOf(Dataset images, float[] solved) {
+    int[] seen =
+        IntStream.range(0, bias.size()).filter(c -> solved[bias.offset() + c] != UNSEEN).toArray();
+    if (seen.length < 2 || seen.length > features) {
+      return Optional.empty();
+    }
+    double[] counts = new double[bias.size()];
+    IntStream.range(0, images.size()).forEach(image -> counts[images.label(image)]++);
+    double total = Arrays.stream(seen).mapToDouble(c -> counts[c]).sum();
+    double[] common = shares(solved, seen);
+    float[] adapted = solved.clone();
+    double chiSquared = 0;
+    for (int c : seen) {
+      double expected = total * common[c];
+      if (!(expected > 0)) {
+        return Optional.empty();
+      }
+      chiSquared += Math.pow(counts[c] - expected, 2) / expected;
+      adapted[bias.offset() + c] +=
+          (float) Math.log(COMMON_PRIOR + (1 - COMMON_PRIOR) * counts[c] / expected);
+    }
+    // Pearson's test, at three standard deviations.
+    int freedom = seen.length - 1;
+    return chiSquared > freedom + 3 * Math.sqrt(2 * freedom)
+        ? Optional.of(adapted)
+        : Optional.empty();
+  }
+
+  /**
+   * The shares of the classes that a head was solved with: weighted by these, its rows add up to 0.
+   * All are 0 if the head is empty.
+   */
+  private double[] shares(float[] solved, int[] seen) {
+    double[][] rows = new double[bias.size()][features];
+    for (int c : seen) {
+      Arrays.setAll(rows[c], i -> solved[weight.offset() + c * features + i]);
+    }
+    double[][] gram =
+        Arrays.stream(rows).map(row -> Gram.times(rows, row)).toArray(double[][]::new);
+    try {
+      // One step of inverse iteration finds the null vector.
+      double[] parts =
+          Arrays.stream(Gram.inverse(gram, seen, 1e-10))
+              .mapToDouble(row -> Arrays.stream(row).sum())
+              .toArray();
+      double whole = Arrays.stream(parts).sum();
+      return Arrays.stream(parts).map(part -> part / whole).toArray();
+    } catch (ArithmeticException e) {
+      return new double[bias.size()];
     }
   }
 

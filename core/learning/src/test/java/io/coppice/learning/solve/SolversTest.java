@@ -88,6 +88,28 @@ class SolversTest {
   }
 
   @Test
+  void biasesFollowTheClassesOfASite() {
+    int[][] classes = TRAIN.groupedBy(TRAIN::label);
+    Dataset uneven =
+        TRAIN.subset(
+            IntStream.range(0, 3)
+                .flatMap(c -> Arrays.stream(classes[c]).limit(20L * (c + 1)))
+                .toArray());
+    float[] common = head.solve(uneven, RANDOM); // shares of 1/6, 1/3, 1/2 and 0
+
+    float[] wanted = common.clone();
+    wanted[wanted.length - 4] += (float) Math.log(0.1 + 0.9 * 3);
+    wanted[wanted.length - 3] += (float) Math.log(0.1 + 0.9 * 1.5);
+    wanted[wanted.length - 2] += (float) Math.log(0.1);
+    assertThat(head.withSharesOf(where(label -> label != 2), common).orElseThrow())
+        .containsExactly(wanted, within(1e-3f));
+    assertThat(head.withSharesOf(uneven.subset(IntStream.range(5, 120).toArray()), common))
+        .as("nearly the common shares")
+        .isEmpty();
+    assertThat(head.withSharesOf(TRAIN, new float[common.length])).as("no head").isEmpty();
+  }
+
+  @Test
   void headReadsOnlyWhatTheMaskAllows() {
     float[] holes = RANDOM.clone();
     Arrays.fill(holes, head.weight().offset(), head.weight().offset() + 60, 0);

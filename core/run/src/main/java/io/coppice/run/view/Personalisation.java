@@ -142,7 +142,7 @@ public record Personalisation(
         adapts);
   }
 
-  /** Gradient steps would ruin a solved head, so the common model stays as it is. */
+  /** Gradient steps would ruin a solved head, so it only adapts to the shares of the classes. */
   private static Personalisation solved(
       RunDefinition run,
       TrainedModel common,
@@ -151,20 +151,23 @@ public record Personalisation(
       Dataset tested,
       boolean isUnseen) {
     Scores scores = new Scores(tested, run.architecture(), run.loss());
-    float[] alone = new LinearDiscriminant(run.architecture().stack()).solve(train, initial);
-    float[] ofAlone = scores.outputs(alone, Mask.full(run.layout()));
+    LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
+    float[] ofAlone = scores.outputs(head.solve(train, initial), Mask.full(run.layout()));
     float[] ofTogether = scores.outputs(common.parameters(), common.mask());
-    Candidate together =
-        new Candidate(common, scores.of(ofTogether), scores.gain(ofTogether, ofAlone));
+    Optional<float[]> shifted = head.withSharesOf(train, common.parameters());
+    float[] ofAdapted = shifted.map(own -> scores.outputs(own, common.mask())).orElse(ofTogether);
     return new Personalisation(
         scores.metric(),
         tested.size(),
         isUnseen,
         scores.of(ofAlone),
-        together,
-        new Candidate(common, Double.NaN, Optional.empty()),
-        Optional.empty(),
-        false);
+        new Candidate(common, scores.of(ofTogether), scores.gain(ofTogether, ofAlone)),
+        new Candidate(
+            shifted.map(common::adapted).orElse(common),
+            scores.of(ofAdapted),
+            scores.gain(ofAdapted, ofAlone)),
+        scores.gain(ofAdapted, ofTogether),
+        shifted.isPresent());
   }
 
   /**
