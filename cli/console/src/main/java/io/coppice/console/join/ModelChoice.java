@@ -8,6 +8,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -63,8 +64,17 @@ record ModelChoice(
         objection.isPresent()
             ? "Model %s stays, because %s %s. 'coppice model use %2$s' takes it anyway."
                 .formatted(best.get(), name, objection.get())
-            : "%s is now the %s model of %s."
-                .formatted(store.promote(name), kept.equals(common) ? "common" : "adapted", name));
+            : promote(name, kept.equals(common) ? "common" : "adapted"));
+  }
+
+  /** Only tells of a failure: each retry would fetch, adapt and store the model once more. */
+  private String promote(String name, String kind) {
+    try {
+      return "%s is now the %s model of %s.".formatted(store.promote(name), kind, name);
+    } catch (UserError | IOException e) {
+      return "%s is stored, but is not your current model: %s"
+          .formatted(store.file(name), UserError.sentence(e));
+    }
   }
 
   private boolean isReadable(String name) {

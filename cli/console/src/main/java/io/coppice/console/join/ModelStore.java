@@ -71,6 +71,7 @@ public record ModelStore(PartnerHome home) {
    * @throws UserError if there is none
    */
   public String current() {
+    checkNotCopied(home.file("current"));
     return target(home.file("current"))
         .orElseThrow(
             () ->
@@ -83,6 +84,9 @@ public record ModelStore(PartnerHome home) {
   }
 
   private static Optional<String> target(Path link) {
+    if (!Files.isSymbolicLink(link)) {
+      return Optional.empty();
+    }
     try {
       return Optional.of(link.toRealPath().getFileName().toString());
     } catch (NoSuchFileException e) {
@@ -179,12 +183,17 @@ public record ModelStore(PartnerHome home) {
     link(home.file("current"), Path.of("series", origin(name).getFirst()));
   }
 
-  private static void link(Path link, Path target) throws IOException {
+  /** Tools such as scp copy the directory that a link points at. */
+  private static void checkNotCopied(Path link) {
     if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) {
       throw UserError.failed(
           "%s must be a link, not a copy; remove it, and choose a model with 'coppice model use'.",
           link);
     }
+  }
+
+  private static void link(Path link, Path target) throws IOException {
+    checkNotCopied(link);
     WholeFile.write(
         link,
         part -> {

@@ -23,6 +23,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The data have x from 0 to 199, and class b from 100 on. Each model has its own threshold. */
 class ModelChoiceTest {
@@ -69,20 +71,19 @@ class ModelChoiceTest {
 
   /** Returns the current model. The first letter of a run names its series. */
   private String offer(ModelCard card) throws IOException {
+    choice(card.model().run().substring(0, 1)).offer(card, () -> adapted);
+    return store().current();
+  }
+
+  private ModelChoice choice(String series) throws IOException {
     Path file =
         Files.writeString(
             directory.resolve("own.csv"),
             IntStream.range(0, 200)
                 .mapToObj(x -> x + "," + labels.apply(x))
                 .collect(Collectors.joining("\n", "x,label\n", "\n")));
-    new ModelChoice(
-            store(),
-            card.model().run().substring(0, 1),
-            Datasets.open(file, Split.TEST),
-            hasTestData,
-            told::add)
-        .offer(card, () -> adapted);
-    return store().current();
+    return new ModelChoice(
+        store(), series, Datasets.open(file, Split.TEST), hasTestData, told::add);
   }
 
   @Test
@@ -152,6 +153,22 @@ class ModelChoiceTest {
     assertThat(offer(model("s2", 100))).isEqualTo("t1");
     assertThat(offer(model("t1", 100))).as("the same id after a restore").isEqualTo("t1.2");
     assertThat(store().before("t1.2")).containsExactly("t1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"current", "series/s"})
+  void aCopyInPlaceOfALinkIsToldAndCanBeMended(String link) throws IOException {
+    offer(model("s1", 110));
+    Path copy = directory.resolve(link);
+    Files.delete(copy);
+    Files.createDirectory(copy);
+
+    choice("s").offer(model("s2", 100), Optional::empty);
+
+    assertThat(told.getLast()).contains("is not your current model", copy + " must be a link");
+    Files.delete(copy);
+    store().use("s2");
+    assertThat(store().current()).isEqualTo("s2");
   }
 
   @Test
