@@ -24,6 +24,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The data have x from 0 to 199, and class b from 100 on. Each model has its own threshold. */
@@ -134,6 +135,25 @@ class ModelChoiceTest {
     assertThat(offer(worse)).isEqualTo("s1");
     worse.json().putArray("lineage").add("s2").add("s1");
     assertThat(offer(worse)).as("it has beaten s1 on newer data").isEqualTo("s2.2");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "accuracy, 0.4, 0.55, false, s2",
+    "accuracy, 0.3, 0.4, true, s2",
+    "meanAbsoluteError, 0.7, 0.8, false, s1",
+    "meanAbsoluteError, 0.3, 0.4, false, s2"
+  })
+  void aBranchLosesOnlyClearlyAndOwnTestDataComeFirst(
+      String figure, double low, double high, boolean isUnseen, String current) throws IOException {
+    hasTestData = isUnseen;
+    ModelCard best = model("s1", 100);
+    best.json().withObject("/public/" + figure).put("low", 0.5).put("high", 0.6);
+    ModelCard branch = model("s2", 100);
+    branch.json().withObject("/public/" + figure).put("low", low).put("high", high);
+    offer(best);
+
+    assertThat(offer(branch)).isEqualTo(current);
   }
 
   @Test
