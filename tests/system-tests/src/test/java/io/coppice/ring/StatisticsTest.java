@@ -85,15 +85,13 @@ class StatisticsTest extends CoalitionStory {
     joins.get(north).await("uses 100 of your 110 samples");
     assertThat(operator.run("statistics", "--data", "north.csv")).contains("300 rows");
 
-    write(north.file("patients.csv"), HEAD, more);
-    joins.get(north).await("200 samples");
-
     assertThat(joins.values())
         .allSatisfy(
             join ->
                 assertThat(join.output())
                     .contains("from heart-1-statistics; recomputed here")
                     .doesNotContain(QUESTION));
+    write(north.file("patients.csv"), HEAD, more); // just before the run
     assertThat(train("--run grown")).contains("400 rows");
     for (Machine.Command join : joins.values()) {
       join.await("Run grown " + QUESTION);

@@ -33,6 +33,12 @@ public final class OwnData {
 
   private static final int LEAST = Consent.LEAST_SAMPLES;
 
+  /** Files that have not changed for this long count as complete when a run starts. */
+  private static final Duration REST = Duration.ofSeconds(2);
+
+  /** Guards the stamps. Runs can use the earlier data while new ones are read. */
+  private final Object reading = new Object();
+
   private final PartnerHome home;
   private final Path path;
   private final Duration interval;
@@ -47,6 +53,9 @@ public final class OwnData {
 
   private long stampSeen;
 
+  /** Of the newest data without mistakes. */
+  private long stampInUse;
+
   /**
    * @throws DataFormatException if the data have mistakes, or too few samples
    */
@@ -55,6 +64,7 @@ public final class OwnData {
     this.path = path;
     long start = System.nanoTime();
     stampRead = stamp();
+    stampInUse = stampRead;
     interval =
         Duration.ofNanos(
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
@@ -130,16 +140,42 @@ public final class OwnData {
 
   /** Reads files that have changed, and have rested since the last call. Returns whether it did. */
   boolean refresh(Consumer<String> say) {
-    long before = stampSeen;
-    stampSeen = stamp();
-    if (stampSeen == stampRead || stampSeen != before) {
+    synchronized (reading) {
+      long before = stampSeen;
+      stampSeen = stamp();
+      return stampSeen != stampRead && stampSeen == before && readAgain(stampSeen, say);
+    }
+  }
+
+  /**
+   * Like {@link #refresh}, for a run that starts now. Says so if the run does not get the files as
+   * they are.
+   */
+  boolean refreshFor(String runId, Consumer<String> say) throws InterruptedException {
+    synchronized (reading) {
+      long now = stamp();
+      if (now != stampRead) {
+        Thread.sleep(REST);
+        if (stamp() == now && readAgain(now, say)) {
+          return true;
+        }
+      }
+      if (now != stampInUse) {
+        say.accept(
+            "Run %s starts with your earlier data: %s %s."
+                .formatted(runId, path, stamp() == now ? "cannot be used" : "is still changing"));
+      }
       return false;
     }
-    stampRead = stampSeen;
+  }
+
+  private boolean readAgain(long stamp, Consumer<String> say) {
+    stampRead = stamp;
     try {
       Dataset data = read(say);
       if (stamp() == stampRead) {
         take(data, say);
+        stampInUse = stamp;
         return true;
       }
     } catch (DataFormatException e) {

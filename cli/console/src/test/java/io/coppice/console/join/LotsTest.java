@@ -162,6 +162,26 @@ class LotsTest {
     assertThat(data.newest().size()).isEqualTo(70);
   }
 
+  @Test
+  void aRunGetsTheFileAsItIsOrSaysSo() throws Exception {
+    List<String> said = new ArrayList<>();
+    Path file = directory.resolve("data.csv");
+    table("a,b,class", IntStream.range(0, 60), LotsTest::row);
+    OwnData data = new OwnData(home(), file, said::add);
+
+    table("a,b,class", IntStream.range(0, 70), LotsTest::row);
+    assertThat(data.refreshFor("may", said::add)).isTrue();
+    assertThat(data.newest().size()).isEqualTo(70);
+    assertThat(data.refreshFor("june", said::add)).isFalse();
+    assertThat(said).noneMatch(line -> line.contains("earlier data"));
+
+    Files.writeString(file, "a,b,cl");
+    for (String run : List.of("july", "august")) {
+      assertThat(data.refreshFor(run, said::add)).isFalse();
+      assertThat(said.getLast()).startsWith("Run " + run + " starts with your earlier data");
+    }
+  }
+
   /**
    * The operator lets many rounds start from the same weights, before and after one digit is added.
    * The mean updates approach the gradient over all samples, so the attacker gets exactly that, but
