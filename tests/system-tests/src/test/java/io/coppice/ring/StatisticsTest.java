@@ -26,7 +26,7 @@ class StatisticsTest extends CoalitionStory {
                 "%d,%d,%d,%s,%s"
                     .formatted(
                         1000 * site + i,
-                        30 + random.nextInt(50),
+                        (i < 20 * site + 20 ? 60 : 25) + random.nextInt(30),
                         site == 0 ? 0 : (i < 20 * site + 20 ? 250 : 150) + random.nextInt(60),
                         i == 7 ? "mayor" : i % 2 == 0 ? "clerk" : site == 2 ? "=sailor" : "nurse",
                         i < 20 * site + 20 ? "ill" : "well"))
@@ -71,8 +71,7 @@ class StatisticsTest extends CoalitionStory {
   private void newStatisticsAreNoModel() {
     assertThat(operator.run("statistics", "study", "--data", "north.csv"))
         .contains("300 rows", "Not counted: patient_id");
-    // Nothing in the test data predicts the label, so the command may also call the model useless.
-    assertThat(attempt("result --out", operator.file("result")).out())
+    assertThat(command("result --out", operator.file("result")))
         .contains("Run heart-1 is verified");
     assertThat(attempt("run start --from study").err()).contains("has no model");
     assertThat(start("--from last")).contains("from run heart-1,").doesNotContain("statistics");
