@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -62,6 +63,23 @@ abstract class CoalitionStory {
 
   static void write(Path file, String head, List<String> rows) throws IOException {
     Files.writeString(file, rows.stream().collect(Collectors.joining("\n", head + "\n", "\n")));
+  }
+
+  Command startHost() {
+    Command host = operator.start("host", address);
+    host.await("Ctrl-C ends it");
+    return host;
+  }
+
+  /** Invites hospitals, gives each the rows for its number, and waits until all take part. */
+  void found(String head, IntFunction<List<String>> rows, String... names) throws IOException {
+    operator.run(Stream.concat(Stream.of("invite"), Stream.of(names)).toArray(String[]::new));
+    for (int h = 0; h < names.length; h++) {
+      Machine hospital = hospital(names[h], Map.of());
+      write(hospital.file("patients.csv"), head, rows.apply(h));
+      join(hospital);
+    }
+    joins.values().forEach(join -> join.await("Ready."));
   }
 
   /** The words are the same, the hospital agrees, and it does not trust the operator's weights. */

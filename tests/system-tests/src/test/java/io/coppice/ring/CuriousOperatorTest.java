@@ -12,7 +12,6 @@ import java.nio.file.Files;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.IntStream;
@@ -47,14 +46,8 @@ class CuriousOperatorTest extends CoalitionStory {
                 i -> (480_000 + i) + "," + (i % EACH < malignant[i / EACH] ? ill : well).next())
             .toList();
     write(operator.file("test.csv"), head, rows.subList(3 * EACH, 4 * EACH));
-    operator.start("host", address).await("Ctrl-C ends it");
-    operator.run("invite", "north", "east", "west");
-    for (int h = 0; h < NAMES.size(); h++) {
-      Machine hospital = hospital(NAMES.get(h), Map.of());
-      write(hospital.file("patients.csv"), head, rows.subList(h * EACH, (h + 1) * EACH));
-      join(hospital);
-    }
-    joins.values().forEach(join -> join.await("Ready."));
+    startHost();
+    found(head, h -> rows.subList(h * EACH, (h + 1) * EACH), NAMES.toArray(String[]::new));
   }
 
   private void define(String run, String settings) throws IOException {

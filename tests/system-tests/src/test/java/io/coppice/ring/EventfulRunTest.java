@@ -6,10 +6,8 @@ import io.coppice.audit.Verification;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
-import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
@@ -20,7 +18,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import java.security.PrivateKey;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
@@ -214,20 +211,6 @@ class EventfulRunTest {
 
   /** Joins under an agent's name with the key of an owner. */
   private void join(String agent, String owner) {
-    writer.begin();
-    writer.sendByRun(
-        Topic.AGENTS,
-        ring.serdes().agents,
-        LogKeys.agent(run.id(), agent),
-        AgentJoined.newBuilder()
-            .setRunId(run.id())
-            .setAgentId(agent)
-            .setJoinedAt(Instant.EPOCH)
-            .setSampleCount(10)
-            .setMaxWeight(10)
-            .setCostProfile(null)
-            .setPublicKey(Signatures.encode(ring.keys(owner).getPublic()))
-            .build());
-    writer.commit();
+    ring.join(writer, run, agent, ring.keys(owner), 10, 10);
   }
 }

@@ -41,6 +41,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Submissions;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.ByteBuffer;
@@ -383,19 +384,8 @@ class ExplainTest {
     ring.startAgent(run, "agent-0");
     ring.startAgent(run, "agent-1");
     ring.await(run, "round 0", log -> log.open().isPresent());
-    UpdateSubmitted greedy =
-        UpdateSubmitted.newBuilder()
-            .setRunId(run.id())
-            .setRound(0)
-            .setAgentId("agent-3")
-            .setMaskVersion(0)
-            .setWeight(1_000_000)
-            .setTrainLoss(0)
-            .setTrainSeconds(0)
-            .setPayloadBytes(0)
-            .setShards(List.of())
-            .setSignature(ByteBuffer.allocate(0))
-            .build();
+    UpdateSubmitted greedy = Submissions.of(run.id(), 0, "agent-3");
+    greedy.setWeight(1_000_000);
     greedy.setSignature(Signatures.sign(greedy, ring.keys("agent-3").getPrivate()));
     try (TransactionalWriter writer =
         new TransactionalWriter(ring.cluster(), "agent-3", run.id())) {

@@ -2,14 +2,10 @@ package io.coppice.ring;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.schemas.AgentJoined;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.Topic;
 import java.security.KeyPair;
-import java.time.Instant;
 import java.util.Optional;
 
 /**
@@ -32,21 +28,7 @@ final class HandmadeAgent implements AutoCloseable {
     this.run = run;
     this.id = id;
     this.writer = new TransactionalWriter(ring.cluster(), id, run.id());
-    writer.begin();
-    writer.sendByRun(
-        Topic.AGENTS,
-        ring.serdes().agents,
-        LogKeys.agent(run.id(), id),
-        AgentJoined.newBuilder()
-            .setRunId(run.id())
-            .setAgentId(id)
-            .setJoinedAt(Instant.EPOCH)
-            .setSampleCount(10)
-            .setMaxWeight(10)
-            .setCostProfile(null)
-            .setPublicKey(Signatures.encode(keys.getPublic()))
-            .build());
-    writer.commit();
+    ring.join(writer, run, id, keys, 10, 10);
   }
 
   TransactionalWriter writer() {

@@ -8,7 +8,6 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -17,6 +16,7 @@ import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.view.TrainedModels;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
@@ -27,7 +27,6 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -91,20 +90,7 @@ class ImportedNetworkTest {
     RunDefinition run = trained.run();
     RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
     Path file = directory.resolve("pruned.onnx");
-    OnnxFile.write(
-        new TrainedModel(
-            run.id(),
-            model.round(),
-            model.maskVersion(),
-            run.architecture(),
-            run.loss(),
-            run.dataSpec(),
-            model.mask(),
-            model.parameters(),
-            "",
-            List.of()),
-        "1.2.3",
-        file);
+    OnnxFile.write(TrainedModels.of(ring.kafka(), run, model), "1.2.3", file);
     OnnxNetwork pruned = OnnxNetwork.read(file);
     assertThat(pruned.sampleShape()).isEqualTo(OnnxNetwork.read(FILE).sampleShape());
     float[] parameters = model.parameters().clone();

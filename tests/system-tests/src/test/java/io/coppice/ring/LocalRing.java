@@ -6,7 +6,6 @@ import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.AgentService;
 import io.coppice.agent.DeviceLink;
-import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
@@ -234,16 +233,6 @@ final class LocalRing extends Ring {
     return meters.find("coppice.records.ignored").counters().stream()
         .mapToDouble(Counter::count)
         .sum();
-  }
-
-  /** Waits until an agent takes part. */
-  void awaitTakingPart(String id) {
-    await(
-        "agent " + id + " takes part",
-        () ->
-            agents.get(id).phase() != EdgeAgent.Phase.WAITING_FOR_RUN
-                && agents.get(id).phase() != EdgeAgent.Phase.MEASURING
-                && agents.get(id).phase() != EdgeAgent.Phase.CATCHING_UP);
   }
 
   @Override

@@ -139,18 +139,11 @@ class ManyPartnersTest {
     }
   }
 
-  private CommandRun command(String words) {
-    return CommandRun.of(
-        "run %s --bootstrap %s --registry %s"
-            .formatted(words, ring.cluster().bootstrapServers(), ring.cluster().registryUrl())
-            .split(" +"));
-  }
-
   private String start(String options) {
     CommandRun start =
         assertTimeoutPreemptively(
             Await.LIMIT,
-            () -> command("start --coalition " + coalition.directory() + " " + options));
+            () -> ring.command("run start --coalition " + coalition.directory() + " " + options));
     return start.out() + start.err();
   }
 
@@ -242,7 +235,7 @@ class ManyPartnersTest {
                     .count()
                 == 25);
     stop(running.subList(20, 25));
-    assertThat(command("resume thirty").err()).isEmpty();
+    assertThat(ring.command("run resume thirty").err()).isEmpty();
 
     assertThat(finish("thirty").closed())
         .hasSize(3)

@@ -15,10 +15,9 @@ import io.coppice.schemas.Participation;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
-import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
-import java.nio.ByteBuffer;
+import io.coppice.testing.Submissions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -107,18 +106,7 @@ class MetricsDocsTest {
           Topic.SUBMISSIONS,
           ring.serdes().submissions,
           run.id(),
-          UpdateSubmitted.newBuilder()
-              .setRunId(run.id())
-              .setRound(0)
-              .setAgentId(agentId)
-              .setMaskVersion(0)
-              .setWeight(1)
-              .setTrainLoss(0)
-              .setTrainSeconds(0)
-              .setPayloadBytes(0)
-              .setShards(List.of())
-              .setSignature(ByteBuffer.allocate(0))
-              .build());
+          Submissions.of(run.id(), 0, agentId));
       writer.commit();
     }
   }

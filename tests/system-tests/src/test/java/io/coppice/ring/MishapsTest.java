@@ -28,16 +28,9 @@ class MishapsTest extends CoalitionStory {
     List<String> rows = Files.readAllLines(PATIENTS);
     String head = rows.removeFirst();
     write(operator.file("test.csv"), head, rows);
-    Command host = operator.start("host", address);
-    host.await("Ctrl-C ends it");
+    Command host = startHost();
     assertThatThrownBy(() -> new Socket("127.0.0.2", port).close()).isInstanceOf(IOException.class);
-    operator.run("invite", "a", "b", "c");
-    for (String name : List.of("a", "b", "c")) {
-      Machine hospital = hospital(name, Map.of());
-      write(hospital.file("patients.csv"), head, rows);
-      join(hospital);
-    }
-    joins.values().forEach(join -> join.await("Ready."));
+    found(head, _ -> rows, "a", "b", "c");
     start("--run stay-1 --rounds 1 --model logistic --data " + operator.file("test.csv"));
     awaitEnd("stay-1");
     joins.values().forEach(Command::kill);

@@ -8,21 +8,16 @@ import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.StartModel;
-import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.Signatures;
-import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
-import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -47,20 +42,7 @@ final class PrivateAgent implements AutoCloseable {
     this.keys = ring.keys(id);
     this.nothing = new float[run.layout().size()];
     this.writer = newWriter();
-    writer.begin();
-    writer.sendByRun(
-        Topic.AGENTS,
-        ring.serdes().agents,
-        LogKeys.agent(run.id(), id),
-        AgentJoined.newBuilder()
-            .setRunId(run.id())
-            .setAgentId(id)
-            .setJoinedAt(Instant.EPOCH)
-            .setSampleCount(1)
-            .setMaxWeight(run.samplesPerRound())
-            .setPublicKey(Signatures.encode(keys.getPublic()))
-            .build());
-    writer.commit();
+    ring.join(writer, run, id, keys, 1, run.samplesPerRound());
   }
 
   private TransactionalWriter newWriter() {

@@ -47,7 +47,7 @@ class RestoredDiskTest extends CoalitionStory {
     command("run archive stay-1 --out", operator.file("archive"));
     command("run archive stay-2 --out", operator.file("archive"));
     host.kill();
-    startHost();
+    host = startHost();
     next("stay-4");
     assertThat(a.output() + operator.output()).doesNotContain("went back");
 
@@ -187,7 +187,7 @@ class RestoredDiskTest extends CoalitionStory {
     assumeTrue(
         Files.isExecutable(python), "This test needs the Python package: run python/install.");
     String script = Path.of("src/test/resources/python/counting.py").toAbsolutePath().toString();
-    startHost();
+    host = startHost();
     invite("a b c");
     try (Machine all =
         new Machine(directory.resolve("scripts"), Path.of("/usr/bin/env"), Map.of())) {
@@ -247,7 +247,7 @@ class RestoredDiskTest extends CoalitionStory {
     List<Machine> all = new ArrayList<>(List.of(a, b, c));
     all.addAll(List.of(more));
     writePatients(operator.file("test.csv"), 0);
-    startHost();
+    host = startHost();
     invite(
         String.join(" ", all.stream().map(one -> one.file("").getFileName().toString()).toList()));
     for (Machine clinic : all) {
@@ -258,11 +258,6 @@ class RestoredDiskTest extends CoalitionStory {
         "--run stay-1 --model logistic --pruning none --rounds 1 --data "
             + operator.file("test.csv"));
     awaitEnd("stay-1");
-  }
-
-  private void startHost() {
-    host = operator.start("host", address);
-    host.await("Ctrl-C ends it");
   }
 
   private void invite(String words) {
@@ -333,6 +328,6 @@ class RestoredDiskTest extends CoalitionStory {
     host.kill();
     Files.move(operator.file("coalition"), operator.file("broken"));
     Files.move(operator.file("backup"), operator.file("coalition"));
-    startHost();
+    host = startHost();
   }
 }

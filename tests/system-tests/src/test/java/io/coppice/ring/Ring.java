@@ -7,16 +7,21 @@ import io.coppice.audit.Owner;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.console.CommandRun;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
+import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;
+import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
@@ -28,6 +33,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -258,5 +264,38 @@ abstract class Ring implements AutoCloseable {
   void closeLogs() {
     logs.values().forEach(RunLog::close);
     logs.clear();
+  }
+
+  /** Joins a run by hand. */
+  void join(
+      TransactionalWriter writer,
+      RunDefinition run,
+      String id,
+      KeyPair keys,
+      int samples,
+      int maxWeight) {
+    writer.begin();
+    writer.sendByRun(
+        Topic.AGENTS,
+        serdes().agents,
+        LogKeys.agent(run.id(), id),
+        AgentJoined.newBuilder()
+            .setRunId(run.id())
+            .setAgentId(id)
+            .setJoinedAt(Instant.EPOCH)
+            .setSampleCount(samples)
+            .setMaxWeight(maxWeight)
+            .setCostProfile(null)
+            .setPublicKey(Signatures.encode(keys.getPublic()))
+            .build());
+    writer.commit();
+  }
+
+  /** Calls a command on this log. Blanks separate its words. */
+  CommandRun command(String words) {
+    return CommandRun.of(
+        "%s --bootstrap %s --registry %s"
+            .formatted(words, cluster().bootstrapServers(), cluster().registryUrl())
+            .split(" +"));
   }
 }

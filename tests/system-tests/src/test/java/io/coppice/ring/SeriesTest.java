@@ -46,10 +46,7 @@ class SeriesTest {
 
   /** Calls 'coppice run start' with options that blanks separate. */
   private CommandRun start(String options) {
-    return CommandRun.of(
-        "run start %s --bootstrap %s --registry %s"
-            .formatted(options, ring.cluster().bootstrapServers(), ring.cluster().registryUrl())
-            .split(" +"));
+    return ring.command("run start " + options);
   }
 
   private RunDefinition started(String options) {

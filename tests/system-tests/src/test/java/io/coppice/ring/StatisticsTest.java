@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -40,14 +39,8 @@ class StatisticsTest extends CoalitionStory {
   @Test
   void allPartnersDecideAndOnlyLaterReadingsNeedAYes() throws Exception {
     write(operator.file("north.csv"), HEAD, patients(0));
-    operator.start("host", address).await("Ctrl-C ends it");
-    operator.run("invite", "north", "east", "west");
-    for (String name : List.of("north", "east", "west")) {
-      Machine hospital = hospital(name, Map.of());
-      write(hospital.file("patients.csv"), HEAD, patients(joins.size()));
-      join(hospital);
-    }
-    joins.values().forEach(join -> join.await("Ready."));
+    startHost();
+    found(HEAD, StatisticsTest::patients, "north", "east", "west");
     Machine north = joins.keySet().iterator().next();
 
     assertThat(train("--run heart-1"))

@@ -35,6 +35,7 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
@@ -99,19 +100,8 @@ class TamperTest {
   }
 
   private static void submitForged(LocalRing ring, RunDefinition run) {
-    UpdateSubmitted forged =
-        UpdateSubmitted.newBuilder()
-            .setRunId(run.id())
-            .setRound(0)
-            .setAgentId(AGENT)
-            .setMaskVersion(0)
-            .setWeight(1)
-            .setTrainLoss(0)
-            .setTrainSeconds(0)
-            .setPayloadBytes(0)
-            .setShards(List.of())
-            .setSignature(ByteBuffer.allocate(64))
-            .build();
+    UpdateSubmitted forged = Submissions.of(run.id(), 0, AGENT);
+    forged.setSignature(ByteBuffer.allocate(64));
     try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), "forger", run.id())) {
       writer.begin();
       writer.sendByRun(Topic.SUBMISSIONS, ring.serdes().submissions, run.id(), forged);

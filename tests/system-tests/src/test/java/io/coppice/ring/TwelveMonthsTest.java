@@ -197,8 +197,7 @@ class TwelveMonthsTest extends CoalitionStory {
   }
 
   private void firstMonth() throws Exception {
-    Command host = operator.start("host", address);
-    host.await("Ctrl-C ends it");
+    Command host = startHost();
     operator.run("invite", "north", "east", "west");
     join(north);
     join(east);
@@ -228,7 +227,7 @@ class TwelveMonthsTest extends CoalitionStory {
     joins.get(east).signal("CONT");
     awaitStatus("tumours-1", "waits for   1: north");
     host.kill();
-    operator.start("host", address).await("Ctrl-C ends it");
+    startHost();
     joins.get(north).signal("CONT");
     watch("tumours-1");
     assertThat(command("run status")).contains(CoppiceVersion.read() + ": east-agent, north-agent");
