@@ -76,7 +76,7 @@ public final class OwnData {
   private void outline(Consumer<String> say) {
     outline = new Outline(newest);
     if (new Readings(home).isFirstOpen()) {
-      Readings.shown(outline).forEach(say);
+      ReadingText.shown(outline).forEach(say);
     }
   }
 

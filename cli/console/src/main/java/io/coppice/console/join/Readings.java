@@ -3,17 +3,13 @@ package io.coppice.console.join;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.table.Outline;
-import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.LogData;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Digests;
-import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
@@ -23,17 +19,14 @@ import io.coppice.schemas.Signatures;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.security.PublicKey;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -48,7 +41,6 @@ record Readings(PartnerHome home) {
 
   private static final String DIRECTORY = "readings";
   private static final String OF_STATISTICS = "-statistics.txt";
-  private static final int WIDTH = 100;
 
   enum Answer {
     OPEN,
@@ -94,7 +86,7 @@ record Readings(PartnerHome home) {
         counts
             ? outline.differencesOfStatistics(run.dataSpec())
             : outline.differences(run.dataSpec(), true);
-    Stream<String> text = Stream.concat(description(run), differences.stream());
+    Stream<String> text = Stream.concat(ReadingText.of(run), differences.stream());
     boolean isFirst =
         counts
             ? agreed().isEmpty() && differences.isEmpty() && !limitsEpsilon()
@@ -164,7 +156,9 @@ record Readings(PartnerHome home) {
         && coversAReading(statistics)
         && text(file(statistics)).containsAll(outline.differencesAfterStatistics(run.dataSpec()))) {
       write(
-          file(run), Answer.FIRST, Stream.concat(description(run), Stream.of(origin(statistics))));
+          file(run),
+          Answer.FIRST,
+          Stream.concat(ReadingText.of(run), Stream.of(origin(statistics))));
       say.accept(
           "Run %s takes its words and knots from %s; recomputed here, they are the same."
               .formatted(run.id(), statistics.id()));
@@ -210,25 +204,9 @@ record Readings(PartnerHome home) {
         .filter(file -> !file.equals(file(run)))
         .filter(file -> file.endsWith(OF_STATISTICS) == Statistics.isOf(run))
         .map(file -> text(file))
-        .map(known -> changes(known, own))
+        .map(known -> ReadingText.changes(known, own))
         .min(Comparator.comparing(List::size))
         .orElse(own);
-  }
-
-  private static List<String> changes(List<String> before, List<String> now) {
-    Set<String> subjects = now.stream().map(line -> line.split(":")[0]).collect(Collectors.toSet());
-    List<String> gone =
-        before.stream()
-            .filter(line -> line.contains(":"))
-            .map(line -> line.split(":")[0])
-            .filter(subject -> !subjects.contains(subject))
-            .toList();
-    List<String> changes = new ArrayList<>(now);
-    changes.removeAll(Set.copyOf(before));
-    if (!gone.isEmpty()) {
-      changes.add("no longer: " + String.join(", ", gone));
-    }
-    return changes;
   }
 
   /** A no to a run without differential privacy does not end a series with differential privacy. */
@@ -263,7 +241,7 @@ record Readings(PartnerHome home) {
       }
     }
     home.subdirectory(DIRECTORY);
-    trained.forEach((file, run) -> write(file, Answer.FIRST, description(run)));
+    trained.forEach((file, run) -> write(file, Answer.FIRST, ReadingText.of(run)));
   }
 
   private boolean hasTrained(Log log, RunDefinition run) {
@@ -290,133 +268,11 @@ record Readings(PartnerHome home) {
             "Reading",
             ContentDigest.of(reading(run.dataSpec())),
             run.definition().getArchitecture().getInputShape(),
-            networkScaling(run));
+            ReadingText.networkScaling(run));
     return DIRECTORY
         + "/"
         + Digests.hex(digest).substring(0, 40)
         + (Statistics.isOf(run) ? OF_STATISTICS : ".txt");
-  }
-
-  /** A network from a file may scale its input itself. */
-  private static List<String> networkScaling(RunDefinition run) {
-    try {
-      return run.architecture().stack().layers().stream()
-          .takeWhile(LayerSpec.Scaling.class::isInstance)
-          .map(LayerSpec.Scaling.class::cast)
-          .map(scaling -> scaling.factors() + " x + " + scaling.shifts())
-          .toList();
-    } catch (IllegalArgumentException e) {
-      return List.of(); // the agent refuses a network that it cannot compute
-    }
-  }
-
-  private static Stream<String> description(RunDefinition run) {
-    DataSpec spec = run.dataSpec();
-    if (Statistics.isOf(run)) {
-      return description(spec);
-    }
-    List<String> lines = new ArrayList<>();
-    lines.add(
-        "label"
-            + spec.label().map(name -> " " + name).orElse("")
-            + ": "
-            + spec.target()
-                .map(target -> numbers(target.mean(), target.deviation()))
-                .orElse(words("classes", spec.classes())));
-    lines.add("share of other classes: at most " + spec.leftOut());
-    List<Integer> input = run.definition().getArchitecture().getInputShape();
-    lines.add(
-        spec.columns().isEmpty()
-            ? "size of a sample: " + input
-            : "rows per sample: " + input.getLast());
-    spec.pictures().ifPresent(format -> lines.add("pictures: " + word(format.fit())));
-    if (!spec.means().isEmpty()) {
-      lines.add("scaling of all inputs: " + numbers(spec.means(), spec.deviations()));
-    }
-    networkScaling(run).forEach(scaling -> lines.add("scaled by the network: " + scaling));
-    if (!spec.columns().isEmpty()) {
-      lines.add(words("columns", spec.columns().stream().map(Feature::name).toList()));
-    }
-    for (Feature column : spec.columns()) {
-      lines.add(
-          "column "
-              + column.name()
-              + ": "
-              + switch (column) {
-                case Feature.Number number ->
-                    numbers(number.mean(), number.deviation())
-                        + (number.fill().isPresent() ? ", gaps as " + number.filling() : "")
-                        + number.ramps().map(Readings::ramps).orElse("");
-                case Feature.Category category -> words("words", category.values());
-              });
-    }
-    return lines.stream();
-  }
-
-  /** Nobody reads 32 knots. The hash only shows which column has changed. */
-  private static String ramps(Ramps ramps) {
-    return ", as %d ramps from %s to %s%s (%08x)"
-        .formatted(
-            ramps.means().size(),
-            ramps.knots().getFirst(),
-            ramps.knots().getLast(),
-            ramps.marksMissing() ? " and a mark if missing" : "",
-            List.of(ramps.knots(), ramps.means(), ramps.deviation()).hashCode());
-  }
-
-  private static Stream<String> description(DataSpec counted) {
-    return Stream.concat(
-        Stream.of(
-            "statistics: how often values occur at all partners together, in groups of five people",
-            "noise: none, so no epsilon covers these counts and frequent words",
-            "training: may take one set of words and knots from them, without another question",
-            "label "
-                + counted.label().orElse("")
-                + ": "
-                + (counted.target().isPresent() ? "numbers" : words("classes", counted.classes()))),
-        counted.columns().stream()
-            .map(
-                column ->
-                    "column "
-                        + column.name()
-                        + (column instanceof Feature.Number
-                            ? ": numbers"
-                            : ": words and numbers")));
-  }
-
-  private static String word(Enum<?> value) {
-    return value.name().toLowerCase(Locale.ROOT);
-  }
-
-  private static String numbers(Object mean, Object deviation) {
-    return "numbers with mean " + mean + " and deviation " + deviation;
-  }
-
-  private static String words(String what, List<String> words) {
-    return Figures.count(words.size()) + " " + what + " (" + String.join(", ", words) + ")";
-  }
-
-  /** An outline in lines for a terminal. */
-  static List<String> shown(Outline outline) {
-    List<String> lines =
-        new ArrayList<>(List.of("Runs may read your data like this; data.yaml changes it:"));
-    outline
-        .shown()
-        .forEach(
-            (kind, columns) -> {
-              StringBuilder line =
-                  new StringBuilder("  %-9s %s".formatted(kind, columns.getFirst()));
-              for (String column : columns.subList(1, columns.size())) {
-                line.append(',');
-                if (line.length() + column.length() > WIDTH) {
-                  lines.add(line.toString());
-                  line = new StringBuilder(" ".repeat(11));
-                }
-                line.append(' ').append(column);
-              }
-              lines.add(line.toString());
-            });
-    return lines;
   }
 
   /** Whether the next reading that matches the outline needs no question. */
@@ -448,7 +304,7 @@ record Readings(PartnerHome home) {
         .map(
             line ->
                 Stream.of(Answer.values())
-                    .filter(answer -> word(answer).equals(line.strip()))
+                    .filter(answer -> ReadingText.word(answer).equals(line.strip()))
                     .findAny()
                     .orElse(Answer.NO));
   }
@@ -462,6 +318,6 @@ record Readings(PartnerHome home) {
     home.write(
         file,
         "Your answer to this way of reading your data. To take it back, write 'no' and restart.",
-        Stream.concat(Stream.of(word(answer)), text.map(PlainText::line)));
+        Stream.concat(Stream.of(ReadingText.word(answer)), text.map(PlainText::line)));
   }
 }
