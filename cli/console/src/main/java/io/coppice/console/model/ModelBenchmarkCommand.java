@@ -1,8 +1,8 @@
 package io.coppice.console.model;
 
+import io.coppice.console.benchmark.Benchmark;
 import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.predict.Benchmark;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;

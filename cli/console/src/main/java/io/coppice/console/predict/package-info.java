@@ -1,4 +1,2 @@
-/**
- * Applies a model to data or to a stream of frames. It also times sparse against dense inference.
- */
+/** Applies a model to data or to a stream of frames. */
 package io.coppice.console.predict;

@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -7,9 +7,9 @@ import io.coppice.learning.engine.Network.LayerChoice;
 import java.util.List;
 
 /** The comparison as a JSON document. */
-final class PredictionReport {
+final class BenchmarkReport {
 
-  private PredictionReport() {}
+  private BenchmarkReport() {}
 
   static ObjectNode of(Subject subject, List<Comparison> comparisons) {
     ObjectNode document = JsonNodeFactory.instance.objectNode();

@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -129,7 +129,7 @@ class SideBySideTest {
         .contains("Dense and pruned predict the same class for all 11 samples")
         .containsPattern("4 +dense +\\d\\.\\d{4} +3.000 +5.000 +5.000 +1,000 ")
         .containsPattern("4 +pruned +\\d\\.\\d{4} +1.500 +2.500 +2.500 +2,000 +2.00 ");
-    JsonNode report = PredictionReport.of(subject(), List.of(comparison));
+    JsonNode report = BenchmarkReport.of(subject(), List.of(comparison));
     assertThat(report.get("maskVersion").intValue()).isEqualTo(2);
     assertThat(report.get("pruned").get("modelBytes").longValue())
         .isEqualTo(4L * parameters.length);
@@ -142,7 +142,7 @@ class SideBySideTest {
 
   private String table(Comparison comparison) {
     StringWriter out = new StringWriter();
-    new PredictionTable(new PrintWriter(out), subject()).print(List.of(comparison));
+    new BenchmarkTable(new PrintWriter(out), subject()).print(List.of(comparison));
     return out.toString();
   }
 

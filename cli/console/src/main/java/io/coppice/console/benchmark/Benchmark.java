@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 import io.coppice.console.common.ProgressLine;
 import io.coppice.learning.data.Dataset;
@@ -60,8 +60,8 @@ public record Benchmark(TrainedModel model, Dataset data, PrintWriter err) {
       }
     }
     Subject subject = new Subject(model, compact, data, choices, Kernels.best().description());
-    new PredictionTable(out, subject).print(comparisons);
-    report.ifPresent(file -> ReportFile.write(file, PredictionReport.of(subject, comparisons)));
+    new BenchmarkTable(out, subject).print(comparisons);
+    report.ifPresent(file -> ReportFile.write(file, BenchmarkReport.of(subject, comparisons)));
   }
 
   private void checkBatch(int batch) {

@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 import static io.coppice.run.user.Figures.bytes;
 import static io.coppice.run.user.Figures.count;
@@ -18,7 +18,7 @@ import java.util.OptionalDouble;
 import java.util.stream.IntStream;
 
 /** The comparison as a table for people. */
-record PredictionTable(PrintWriter out, Subject subject) {
+record BenchmarkTable(PrintWriter out, Subject subject) {
 
   /** With more layers, only their number is printed. */
   private static final int MOST_NAMES = 8;

@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

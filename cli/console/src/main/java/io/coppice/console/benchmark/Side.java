@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.training.Predictor;

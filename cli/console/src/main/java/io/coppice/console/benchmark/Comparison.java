@@ -1,4 +1,4 @@
-package io.coppice.console.predict;
+package io.coppice.console.benchmark;
 
 /**
  * A model, computed dense and pruned on the same images, with one batch size.

@@ -1,0 +1,2 @@
+/** Times sparse against dense inference. */
+package io.coppice.console.benchmark;
