@@ -100,13 +100,7 @@ final class RunStartCommand extends Subcommand {
     }
     NextRun next = from == null ? null : new NextRun(cluster.open(), from, draft.runId());
     if (next != null && data == null && coalition.isPresent()) { // a cron job names no file
-      Optional<Path> known = coalition.get().testData(next.previous().id());
-      data = known.filter(Files::exists).orElse(null);
-      if (data == null && next.previous().isComputable()) {
-        notes.add(
-            known.map(path -> "The test data " + path + " are gone. ").orElse("")
-                + "Without --data, this run has no accuracy, unless 'coppice host' has --test-data.");
-      }
+      useTestDataOf(next.previous(), coalition.get());
     }
     if (next != null) {
       draft = next.draft(draft, coalition.isPresent(), Optional.ofNullable(data), out);
@@ -165,6 +159,21 @@ final class RunStartCommand extends Subcommand {
       coalition.get().testOn(run.getRunId(), data);
       out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data);
     }
+    start(log, weights, run);
+  }
+
+  private void useTestDataOf(RunDefinition previous, Coalition coalition) {
+    Optional<Path> known = coalition.testData(previous.id());
+    data = known.filter(Files::exists).orElse(null);
+    if (data == null && previous.isComputable()) {
+      notes.add(
+          known.map(path -> "The test data " + path + " are gone. ").orElse("")
+              + "Without --data, this run has no accuracy, unless 'coppice host' has --test-data.");
+    }
+  }
+
+  private void start(Log log, IntFunction<List<CheckpointShard>> weights, TrainingRun run)
+      throws InterruptedException {
     try (StopSignal stop = new StopSignal()) {
       RunDefinition defined = define(log, weights, run);
       if (RunView.of(log, defined).finished().isPresent()) {
