@@ -1,6 +1,7 @@
 package io.coppice.schemas;
 
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -63,6 +64,16 @@ public final class WholeFile {
           Files.write(part, content, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
         });
     Utils.flushDir(file.toAbsolutePath().getParent());
+  }
+
+  /** Makes a directory and its files survive a crash of the machine. */
+  public static void flushAll(Path directory) throws IOException {
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
+      for (Path file : files) {
+        Utils.flushFileIfExists(file);
+      }
+    }
+    Utils.flushDir(directory);
   }
 
   private static FileAttribute<?>[] ownerOnly(Path file) {

@@ -144,11 +144,7 @@ public record ModelStore(PartnerHome home) {
     if (!kept.equals(common)) {
       common.write(directory.resolve(COMMON));
     }
-    try (Stream<Path> files = Files.list(directory)) {
-      for (Path file : files.toList()) {
-        Utils.flushFileIfExists(file); // after a power cut, no link may point at half a model
-      }
-    }
+    WholeFile.flushAll(directory); // after a power cut, no link may point at half a model
     home.write(
         "models/" + name + "/" + ORIGIN,
         "The series, and the model before.",

@@ -20,10 +20,9 @@ import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.WholeFile;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -154,13 +153,7 @@ final class RunArchiveCommand extends Subcommand {
             bundle, id);
       }
     }
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(bundle)) {
-      for (Path file : files) {
-        try (FileChannel written = FileChannel.open(file)) {
-          written.force(true);
-        }
-      }
-    }
+    WholeFile.flushAll(bundle);
     log.tell(id, new RunArchived(view.seal()));
     Files.createDirectories(receipt(view).getParent());
     Files.createFile(receipt(view));
