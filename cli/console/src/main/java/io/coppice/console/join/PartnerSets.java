@@ -76,19 +76,15 @@ record PartnerSets(PartnerHome home) implements Agreements {
 
   void add(String word, Set<Partner> partners) {
     synchronized (PartnerSets.class) {
-      append(word, partners);
+      home.write(
+          FILE,
+          "Your answers about sets of partners. For each set, the last one counts.",
+          Stream.concat(answers().stream(), Stream.of(new Answer(word, partners))));
+      Map<String, String> newest = new TreeMap<>();
+      known().forEach(partner -> newest.put(partner.getName(), line(partner)));
+      home.write(
+          NEWEST_KEYS, "Partners whose keys were compared by phone.", newest.values().stream());
     }
-  }
-
-  private void append(String word, Set<Partner> partners) {
-    home.write(
-        FILE,
-        "Your answers about sets of partners. For each set, the last one counts.",
-        Stream.concat(answers().stream(), Stream.of(new Answer(word, partners))));
-    Map<String, String> newest = new TreeMap<>();
-    known().forEach(partner -> newest.put(partner.getName(), line(partner)));
-    home.write(
-        NEWEST_KEYS, "Partners whose keys were compared by phone.", newest.values().stream());
   }
 
   private Stream<Partner> known() {

@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import io.coppice.agent.Budget;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
@@ -47,14 +48,11 @@ public final class Questions {
   private final BufferedReader in =
       new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()));
 
-  /** A "no" counts until the next start. */
+  /** The subjects of all questions so far. A "no" counts until the next start. */
   private final Set<List<?>> asked = new HashSet<>();
 
   /** They take long to compute, on purpose. */
   private final Map<Partner, String> keyWords = new HashMap<>();
-
-  private final Set<String> askedReadings = new HashSet<>();
-  private boolean hasAskedLimit;
 
   public Questions(PartnerHome home, Log log, PrintWriter out) {
     this.home = home;
@@ -160,18 +158,20 @@ public final class Questions {
             .filter(partners -> sets.mayAsk(partners, invited()))
             .distinct()
             .toList();
+    List<RunDefinition> own = runs.stream().filter(run -> isOwn(run.partners())).toList();
+    int before = asked.size();
     open.forEach(this::ask);
-    boolean hasAsked = askKeepers(runs);
-    hasAsked |= askReadings(runs);
-    return askLimit(runs) || hasAsked || !open.isEmpty();
+    askKeepers(own);
+    askReadings(own);
+    askLimit(own);
+    return asked.size() > before;
   }
 
-  private boolean askKeepers(List<RunDefinition> runs) {
-    int before = asked.size();
+  private void askKeepers(List<RunDefinition> runs) {
+
     for (RunDefinition run : runs) {
       Set<Partner> keepers = Agreements.keepers(run);
-      if (isOwn(run.partners())
-          && sets.reliesOnOthers(run)
+      if (sets.reliesOnOthers(run)
           && !Agreements.needsOwnKeeper(run)
           && !sets.toKeepers(keepers).orElse(false)
           && keepers.stream().allMatch(sets::knows)
@@ -181,7 +181,6 @@ public final class Questions {
         askKeepers(run, keepers);
       }
     }
-    return asked.size() > before;
   }
 
   private void askKeepers(RunDefinition run, Set<Partner> keepers) {
@@ -207,18 +206,16 @@ public final class Questions {
     }
   }
 
-  private boolean askReadings(List<RunDefinition> runs) {
+  private void askReadings(List<RunDefinition> runs) {
     Readings readings = new Readings(home);
-    int before = askedReadings.size();
+
     for (RunDefinition run : runs) {
-      if (isOwn(run.partners())
-          && readings.needsYes(run)
+      if (readings.needsYes(run)
           && !log.state(run).isOver()
-          && askedReadings.add(Readings.file(run))) {
+          && asked.add(List.of(Readings.file(run)))) {
         ask(readings, run);
       }
     }
-    return askedReadings.size() > before;
   }
 
   private void ask(Readings readings, RunDefinition run) {
@@ -239,18 +236,15 @@ public final class Questions {
   }
 
   /** Asks once, when the first run with differential privacy appears. */
-  private boolean askLimit(List<RunDefinition> runs) {
-    if (hasAskedLimit
-        || home.limit().isPresent()
-        || runs.stream()
-            .noneMatch(
-                run ->
-                    run.hasDifferentialPrivacy()
-                        && isOwn(run.partners())
-                        && !log.state(run).isOver())) {
-      return false;
+  private void askLimit(List<RunDefinition> runs) {
+    if (home.limit().isEmpty()
+        && runs.stream().anyMatch(run -> run.hasDifferentialPrivacy() && !log.state(run).isOver())
+        && asked.add(List.of(Budget.Limit.class))) {
+      askLimit();
     }
-    hasAskedLimit = true;
+  }
+
+  private void askLimit() {
     out.println(
         """
 
@@ -273,7 +267,6 @@ public final class Questions {
         out.println(e.getMessage());
       }
     }
-    return true;
   }
 
   /** Runs that continue a model of partners who came and went while this one was away. */

@@ -94,7 +94,7 @@ record Readings(PartnerHome home) {
     if (isFirst) {
       // Before the classes. Otherwise a wrong title would let the operator try out classes for
       // ever.
-      if (Statistics.isOf(run)) {
+      if (counts) {
         outline.checkTitlesOfStatistics(run.dataSpec());
       } else {
         outline.checkTitles(run.dataSpec());

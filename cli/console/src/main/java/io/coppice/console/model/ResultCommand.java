@@ -65,11 +65,7 @@ public final class ResultCommand extends Subcommand {
             run.id());
       }
       Optional<Dataset> own =
-          Optional.ofNullable(data)
-              .map(
-                  path ->
-                      UserError.reading(
-                          "--data", () -> fitting(Datasets.open(path, Split.TEST), run)));
+          Optional.ofNullable(data).map(_ -> UserError.reading("--data", () -> readData(run)));
       Path directory = Optional.ofNullable(target).orElse(Path.of(run.id()));
       if (Files.exists(directory)) {
         throw UserError.badInput(
@@ -122,9 +118,10 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** Fails before the verification, which takes long. */
-  private static Dataset fitting(Dataset data, RunDefinition run) {
-    run.fit(data);
-    return data;
+  private Dataset readData(RunDefinition run) {
+    Dataset own = Datasets.open(data, Split.TEST);
+    run.fit(own);
+    return own;
   }
 
   private static String verdict(Optional<RoundProgress> best) {
