@@ -33,9 +33,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -54,7 +52,7 @@ public final class TakingPart implements AutoCloseable {
 
   /** A thread for each, because one may wait for a person or the relay for days. */
   private final ScheduledExecutorService chores =
-      Executors.newScheduledThreadPool(7, Thread.ofPlatform().daemon().factory());
+      Executors.newScheduledThreadPool(6, Thread.ofPlatform().daemon().factory());
 
   private final SharedDevice device = SharedDevice.forOneAgent();
   private final PartnerHome home;
@@ -107,7 +105,9 @@ public final class TakingPart implements AutoCloseable {
 
   private AgentData dataFor(RunDefinition run) {
     try {
-      awaitNewData(run);
+      if (data.refreshFor(run.id(), this::say)) { // the next look may be minutes away
+        onNewData();
+      }
       new Readings(home)
           .recompute(run, log)
           .ifPresent(statistics -> data.adoptReading(run, statistics, this::say));
@@ -238,25 +238,6 @@ public final class TakingPart implements AutoCloseable {
   private void takeNewData() {
     if (data.refresh(this::say)) {
       onNewData();
-    }
-  }
-
-  /**
-   * The next look may be minutes away. A chore reads, because a restart of the run interrupts this
-   * thread.
-   */
-  private void awaitNewData(RunDefinition run) throws InterruptedException {
-    Callable<Void> chore =
-        () -> {
-          if (data.refreshFor(run.id(), this::say)) {
-            onNewData();
-          }
-          return null;
-        };
-    try {
-      chores.submit(chore).get();
-    } catch (ExecutionException e) {
-      say("Run " + run.id() + " may use your earlier data: " + UserError.sentence(e.getCause()));
     }
   }
 
