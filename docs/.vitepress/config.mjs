@@ -1,0 +1,130 @@
+// The site is made of the repository's Markdown files. They are written for GitHub, and keep their
+// paths and anchors.
+import path from 'node:path/posix'
+import { fileURLToPath } from 'node:url'
+import { slug } from 'github-slugger'
+import { defineConfig } from 'vitepress'
+
+const navigation = {
+  'Try it': {
+    'What Coppice is': 'README.md',
+    'The demo': 'docs/demo.md',
+    Results: 'docs/results.md',
+    'Your own data': 'docs/data.md',
+    'Your own model': 'docs/models.md',
+    'Your PyTorch script': 'docs/pytorch.md',
+    'Photos and a camera': 'docs/camera.md',
+    'Compare policies': 'docs/compare.md',
+    Limits: 'docs/limits.md',
+    Alternatives: 'docs/alternatives.md',
+  },
+  Partner: {
+    'Join a coalition': 'docs/coalitions.md',
+    Privacy: 'docs/privacy.md',
+    Statistics: 'docs/statistics.md',
+    'Train for years': 'docs/years.md',
+    'Thin links': 'docs/thin-links.md',
+    'Model files': 'docs/model-files.md',
+    Microcontrollers: 'docs/microcontrollers.md',
+  },
+  Operator: {
+    'Host a coalition': 'docs/coalitions.md#the-operator',
+    'Continue a model': 'docs/series.md',
+    'Watch in a browser': 'docs/page.md',
+    'Back up and restore': 'docs/years.md#back-up-and-restore',
+    'Start and watch runs': 'docs/runs.md',
+    Kubernetes: 'docs/kubernetes.md',
+    Operations: 'docs/operations.md',
+    Upgrade: 'docs/upgrade.md',
+  },
+  Auditor: {
+    'Audit a run': 'docs/audit.md',
+    'The protocol of private runs': 'docs/privacy-protocol.md',
+    'Report a security hole': 'SECURITY.md',
+  },
+  Contributor: {
+    Contributing: 'CONTRIBUTING.md',
+    Architecture: 'docs/architecture.md',
+    'Pruning policies': 'docs/policies.md',
+    'Write an algorithm': 'docs/algorithms.md',
+    Research: 'docs/research.md',
+  },
+  Reference: {
+    Settings: 'docs/settings.md',
+    'Metrics and alerts': 'docs/metrics.md',
+    'The log format': 'docs/log-format.md',
+    Performance: 'docs/performance.md',
+    Changes: 'CHANGELOG.md',
+  },
+}
+
+// The workflow knows the addresses. Without them, links to source files point into this clone.
+const base = `${process.env.SITE_PATH ?? ''}/`
+const sources = process.env.SITE_SOURCES ?? new URL('../..', import.meta.url).href
+
+const isPage = (file) => /^(docs\/)?[^/]+\.md(#|$)/.test(file)
+const route = (file) => `/${file.replace(/^README\.md/, '').replace('.md', '.html')}`
+
+/** Where a link of a page leads: to another page, or to a file of the repository. */
+function target(link, page, root) {
+  if (/^(\w+:|#)/.test(link)) return link
+  const file = path.join(path.dirname(page), link)
+  return isPage(file) ? path.join(root, route(file)) : sources + file
+}
+
+function readAsGitHubDoes(markdown) {
+  // Otherwise <source> would end the paragraph in the middle of a <picture>.
+  markdown.core.ruler.before('block', 'pictures', (state) => {
+    state.src = state.src.replace(/<picture>.*?<\/picture>/gs, (html) => html.replaceAll('\n', ' '))
+  })
+  markdown.core.ruler.push('github', ({ tokens, env }) => {
+    for (const token of tokens.flatMap((block) => block.children ?? block)) {
+      if (token.type === 'link_open') {
+        token.attrSet('href', target(token.attrGet('href'), env.relativePath, '/'))
+      } else if (token.type === 'code_inline') {
+        token.attrSet('v-pre', '') // otherwise Vue evaluates {{ ... }}
+      } else if (token.type.startsWith('html_')) {
+        token.content = token.content
+          .replace(/(?<= href=")[^"]+/g, (link) => target(link, env.relativePath, base))
+          .replace(/ (src|srcset)="(?!\w+:)/g, '$&./')
+      }
+    }
+  })
+}
+
+const sidebar = Object.entries(navigation).map(([reader, pages]) => ({
+  text: reader,
+  collapsed: true,
+  items: Object.entries(pages).map(([text, file]) => ({ text, link: route(file) })),
+}))
+
+// Commands and tables need about the width that GitHub gives them.
+const wide = `
+  html:root { --vp-layout-max-width: 1600px; --vp-code-font-size: 0.82em }
+  #app .VPDoc .content-container { max-width: none }`
+
+export default defineConfig({
+  title: 'Coppice',
+  description: 'Federated learning that anybody can verify',
+  base,
+  srcDir: '..',
+  srcExclude: ['!(docs)/**/*', 'docs/*/**/*'],
+  outDir: '../target/site',
+  rewrites: { 'README.md': 'index.md' },
+  ignoreDeadLinks: true, // LinksTest finds them, and dead anchors too
+  appearance: 'force-auto', // <picture> follows the system's colours, and would ignore a switch
+  markdown: { anchor: { slugify: slug }, attrs: { disable: true }, config: readAsGitHubDoes },
+  head: [['style', {}, wide]],
+  themeConfig: {
+    sidebar,
+    nav: [{ text: 'Source code', link: sources }],
+    outline: [2, 3],
+    docFooter: { prev: false, next: false },
+    search: {
+      provider: 'local',
+      options: { detailedView: true, miniSearch: { searchOptions: { fuzzy: false } } },
+    },
+  },
+  // The pages are outside this directory, so they would not find its packages.
+  vite: { resolve: { alias: { vue: fileURLToPath(new URL('node_modules/vue', import.meta.url)) } } },
+})
