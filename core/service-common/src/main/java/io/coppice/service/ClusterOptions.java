@@ -146,18 +146,25 @@ public final class ClusterOptions extends BrokerOptions {
     } catch (TopicCatalogue.MissingException e) {
       throw UserError.notYet(e, e.getMessage());
     } catch (TopicCatalogue.MismatchException | IllegalStateException e) {
+      requireAnswer(e);
       throw UserError.failed(e, "--bootstrap: " + e.getMessage());
     } catch (KafkaException e) {
       throw UserError.badInput(e, "--bootstrap " + brokers() + ": " + rootMessage(e) + ".");
     } catch (ExecutionException e) {
-      if (e.getCause() instanceof TimeoutException) {
-        throw UserError.notYet(
-            e,
-            "Something listens at %s, but does not answer like a Kafka broker; if it wants TLS or a"
-                + " password, name them in the file of --command-config.",
-            brokers());
-      }
+      requireAnswer(e);
       throw UserError.failed(e, "--bootstrap: " + brokers() + " refuses: " + rootMessage(e) + ".");
+    }
+  }
+
+  /** A broker that is busy, or is still starting, may answer later. */
+  private void requireAnswer(Exception e) {
+    if (e.getCause() instanceof TimeoutException
+        || e.getCause() instanceof java.util.concurrent.TimeoutException) {
+      throw UserError.notYet(
+          e,
+          "Something listens at %s, but does not answer like a Kafka broker; if it wants TLS or a"
+              + " password, name them in the file of --command-config.",
+          brokers());
     }
   }
 

@@ -4,10 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.run.log.Log;
+import io.coppice.run.user.UserError;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 class ProgramTest {
@@ -26,6 +31,23 @@ class ProgramTest {
     @Override
     protected Service start(Log log, MeterRegistry meters) {
       throw new AssertionError("started without a registry");
+    }
+  }
+
+  @Test
+  void waitsForABrokerThatListensButIsSilent(@TempDir Path directory) throws Exception {
+    Path impatient = directory.resolve("client.properties");
+    Files.writeString(impatient, "default.api.timeout.ms=200\nrequest.timeout.ms=200\n");
+    try (ServerSocket broker = new ServerSocket(0)) {
+      ClusterOptions cluster =
+          CommandLine.populateCommand(
+              new ClusterOptions(),
+              "--bootstrap=127.0.0.1:" + broker.getLocalPort(),
+              "--registry=http://127.0.0.1:1",
+              "--command-config=" + impatient);
+      assertThatThrownBy(cluster::checkTopics)
+          .hasMessageContaining("does not answer like a Kafka broker")
+          .isInstanceOfSatisfying(UserError.class, error -> assertThat(error.mayCome()).isTrue());
     }
   }
 
