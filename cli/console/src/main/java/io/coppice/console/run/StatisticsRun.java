@@ -114,7 +114,8 @@ record StatisticsRun(Log log, PrintWriter out) {
       Duration still = Duration.between(changed, Instant.now());
       if (patience(view).filter(most -> still.compareTo(most) > 0).isPresent()) {
         log.command(view.run().id(), RunAction.FINISH, "not all agents take part", "");
-        throw UserError.failed("There are no statistics. %s", status);
+        String why = status + " " + RunStatus.silence(view);
+        throw UserError.failed("There are no statistics. %s", why.strip());
       }
       if (still.compareTo(QUIET) > 0 && !status.equals(told)) {
         out.println(status);

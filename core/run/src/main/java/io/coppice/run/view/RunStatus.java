@@ -5,6 +5,8 @@ import io.coppice.run.user.Figures;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Privacy;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -30,6 +32,7 @@ public record RunStatus(
     SortedMap<String, String> versions) {
 
   private static final int NAMED_AT_MOST = 12;
+  private static final Duration TIME_TO_JOIN = Duration.ofMinutes(1);
 
   /** What the run is doing, and who is missing, as one line. */
   @Override
@@ -146,7 +149,7 @@ public record RunStatus(
 
   private static String next(RunView run) {
     return switch (run.standing()) {
-      case WAITING -> start(run);
+      case WAITING -> (start(run) + " " + silence(run)).strip();
       case RUNNING -> {
         var left = TimeLeft.seconds(run);
         yield left.isPresent() ? "About " + Figures.clock(left.getAsDouble()) + " left." : "";
@@ -156,6 +159,17 @@ public record RunStatus(
       case FINISHED -> run.isArchived() ? "Its evidence is archived." : "";
       case DEFINED -> "";
     };
+  }
+
+  /**
+   * A sentence about agents that stay silent; empty if there are none. An agent ignores a
+   * definition whose network or encoding it does not know, so it cannot say that it is too old.
+   */
+  public static String silence(RunView run) {
+    Instant due = run.run().definition().getCreatedAt().plus(TIME_TO_JOIN);
+    return run.hasSilentAgents() && Instant.now().isAfter(due)
+        ? "Silent agents may be offline, or too old for this run (docs/upgrade.md)."
+        : "";
   }
 
   private static String start(RunView run) {

@@ -98,6 +98,25 @@ class RunViewTest {
   }
 
   @Test
+  void saysThatSilentAgentsMayBeTooOld() {
+    assertThat(RunStatus.of(waitingSince(Instant.now())).next()).isEmpty();
+    RunView view = waitingSince(Instant.now().minusSeconds(61));
+    assertThat(RunStatus.of(view).next()).contains("too old for this run");
+    take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new AgentPresent("a", "1.0")));
+    assertThat(RunStatus.of(view).next()).isEmpty();
+  }
+
+  private RunView waitingSince(Instant defined) {
+    ByteBuffer key = Signatures.encode(Signatures.newKeyPair().getPublic());
+    TrainingRun.Builder definition =
+        Definitions.run("run").setTrustedKeys(List.of(Definitions.trusted("a", key)));
+    RunDefinition run = RunDefinition.of(definition.setCreatedAt(defined).build(), 42);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, new RunState(run), new RunAccepted(ContentDigest.of(run.definition()), defined));
+    return view;
+  }
+
+  @Test
   void namesSlowAgentsUntilTheyKeepUp() {
     TrainingRun.Builder definition =
         Definitions.run("run")
