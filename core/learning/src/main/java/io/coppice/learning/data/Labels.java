@@ -1,5 +1,7 @@
 package io.coppice.learning.data;
 
+import static io.coppice.learning.Numbers.floats;
+
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -9,7 +11,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
-import java.util.function.IntToDoubleFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -87,14 +88,6 @@ public record Labels(
 
   private static float[] ones(int count) {
     return floats(count, _ -> 1);
-  }
-
-  private static float[] floats(int count, IntToDoubleFunction values) {
-    float[] floats = new float[count];
-    for (int i = 0; i < count; i++) {
-      floats[i] = (float) values.applyAsDouble(i);
-    }
-    return floats;
   }
 
   /** Labels of samples whose classes are unknown until somebody names their column. */

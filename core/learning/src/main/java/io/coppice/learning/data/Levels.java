@@ -1,5 +1,7 @@
 package io.coppice.learning.data;
 
+import static io.coppice.learning.Numbers.floats;
+
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashSet;
@@ -73,9 +75,7 @@ public final class Levels {
    */
   public static float[] published(float[] values, long[] persons) {
     Levels levels = ofUsual(values, persons);
-    float[] rounded = new float[values.length];
-    IntStream.range(0, values.length).forEach(i -> rounded[i] = levels.round(values[i]));
-    return rounded;
+    return floats(values.length, i -> levels.round(values[i]));
   }
 
   /**
@@ -111,8 +111,7 @@ public final class Levels {
         IntStream.range(0, values.length)
             .filter(i -> usual.clamp(values[i]) == values[i])
             .toArray();
-    float[] own = new float[kept.length];
-    IntStream.range(0, kept.length).forEach(i -> own[i] = values[kept[i]]);
+    float[] own = floats(kept.length, i -> values[kept[i]]);
     return new Levels(own, Arrays.stream(kept).mapToLong(i -> persons[i]).toArray(), Bounds.NONE);
   }
 

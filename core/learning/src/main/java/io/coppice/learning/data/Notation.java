@@ -66,6 +66,11 @@ public enum Notation {
     return new BigDecimal(number.toString()).stripTrailingZeros().toPlainString();
   }
 
+  /** The same with at most so many significant digits. */
+  public static String plain(double number, int digits) {
+    return plain(Moments.rounded(number, digits));
+  }
+
   /** The number in a cell; NaN if it is none. */
   public float number(String text) {
     return (float) exact(text);

@@ -3,7 +3,6 @@ package io.coppice.learning.export;
 import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.KernelPolicy;
@@ -186,7 +185,7 @@ public final class Answers {
   /** How good the answers to labelled samples are, such as {@code accuracy 0.9485}. */
   public String score(int[] samples) {
     return inputs.target().isPresent()
-        ? format("mean absolute error %s", Notation.plain(Moments.rounded(meanError(samples), 4)))
+        ? format("mean absolute error %s", Notation.plain(meanError(samples), 4))
         : format("accuracy %.4f", 1 - meanError(samples));
   }
 

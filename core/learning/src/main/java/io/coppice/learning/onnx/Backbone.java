@@ -1,5 +1,6 @@
 package io.coppice.learning.onnx;
 
+import static io.coppice.learning.Numbers.floats;
 import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.learning.nn.Shape;
@@ -156,11 +157,7 @@ public final class Backbone {
   private static float[] headWeights(int classes, int features) {
     checkArgument((long) classes * features < 1 << 28, "%,d classes are too many.", classes);
     SplitMix64 random = new SplitMix64(0);
-    float[] weights = new float[classes * features];
-    for (int i = 0; i < weights.length; i++) {
-      weights[i] = random.nextLong() < 0 ? -SMALL : SMALL;
-    }
-    return weights;
+    return floats(classes * features, _ -> random.nextLong() < 0 ? -SMALL : SMALL);
   }
 
   private static String unused(String name, GraphProto.Builder graph) {

@@ -1,5 +1,7 @@
 package io.coppice.learning.onnx;
 
+import static io.coppice.learning.Numbers.floats;
+
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -7,7 +9,6 @@ import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.IntStream;
 
 /**
  * The last part of an ONNX graph that was trained with class weights. It corrects the output, so
@@ -86,8 +87,7 @@ public final class CalibrationGraph {
 
   private String constant(List<Double> numbers) {
     String name = PREFIX + graph.getInitializerCount();
-    float[] values = new float[numbers.size()];
-    IntStream.range(0, values.length).forEach(i -> values[i] = numbers.get(i).floatValue());
+    float[] values = floats(numbers.size(), numbers::get);
     graph.addInitializer(Protos.tensor(name, List.of(values.length), values, 0, values.length));
     return name;
   }

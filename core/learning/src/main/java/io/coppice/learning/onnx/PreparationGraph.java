@@ -1,5 +1,7 @@
 package io.coppice.learning.onnx;
 
+import static io.coppice.learning.Numbers.floats;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
@@ -204,10 +206,7 @@ public final class PreparationGraph {
   /** One value per input, for each row of a sample. */
   private String values(
       String name, List<Feature.Input> inputs, Function<Feature.Input, Float> part) {
-    float[] values = new float[inputs.size()];
-    for (int i = 0; i < values.length; i++) {
-      values[i] = part.apply(inputs.get(i));
-    }
+    float[] values = floats(inputs.size(), i -> part.apply(inputs.get(i)));
     return constant(name, values, length == 1 ? List.of(values.length) : List.of(values.length, 1));
   }
 

@@ -1,5 +1,7 @@
 package io.coppice.learning.training;
 
+import static io.coppice.learning.Numbers.median;
+
 import io.coppice.learning.aggregation.WeightedSum;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
@@ -119,11 +121,6 @@ public final class AgentBenefits implements AutoCloseable {
     double mean = mean(values);
     double squares = values.stream().mapToDouble(value -> (value - mean) * (value - mean)).sum();
     return Math.sqrt(squares / (values.size() - 1) / values.size());
-  }
-
-  private static double median(double[] values) {
-    double[] sorted = Arrays.stream(values).sorted().toArray();
-    return (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]) / 2;
   }
 
   @Override

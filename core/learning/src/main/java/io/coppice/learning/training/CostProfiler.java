@@ -1,5 +1,7 @@
 package io.coppice.learning.training;
 
+import static io.coppice.learning.Numbers.median;
+
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.CpuClock;
@@ -219,13 +221,6 @@ public record CostProfiler(
       }
     }
     return slopes.isEmpty() ? 0 : median(slopes.stream().mapToDouble(s -> s).toArray());
-  }
-
-  private static double median(double[] values) {
-    double[] sorted = values.clone();
-    Arrays.sort(sorted);
-    int middle = sorted.length / 2;
-    return sorted.length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
   }
 
   /** The trainer, its input and the times so far. */

@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Vocabulary;
@@ -154,8 +155,8 @@ public final class NewRows {
                   "%s from %s to %s"
                       .formatted(
                           trained.name(),
-                          RunDoubts.rounded(trained.mean()),
-                          RunDoubts.rounded(found.getAverage())));
+                          Notation.plain(trained.mean(), 3),
+                          Notation.plain(found.getAverage(), 3)));
             }
           }
         });

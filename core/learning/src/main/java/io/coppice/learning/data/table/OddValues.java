@@ -5,7 +5,6 @@ import static io.coppice.learning.Preconditions.format;
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.Bounds;
 import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -207,7 +206,6 @@ final class OddValues {
   private static String times(double step) {
     return format(
         "about %s times %s",
-        Notation.plain(Moments.rounded(Math.exp(Math.abs(step)), 2)),
-        step > 0 ? "larger" : "smaller");
+        Notation.plain(Math.exp(Math.abs(step)), 2), step > 0 ? "larger" : "smaller");
   }
 }

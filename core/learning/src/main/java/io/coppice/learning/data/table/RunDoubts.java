@@ -99,7 +99,7 @@ public final class RunDoubts {
       doubts.add(
           "%s: the mean is %s here, and %s in the run. Is that another unit, or another decimal"
               + " mark?",
-          run.name(), rounded(mean), rounded(run.mean()));
+          run.name(), Notation.plain(mean, 3), Notation.plain(run.mean(), 3));
     } else {
       run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, doubts));
     }
@@ -131,9 +131,5 @@ public final class RunDoubts {
           "%s: the run does not know %,d of %,d values. It knows %s.",
           run.name(), unknown, column.size(), DataSpec.listed(run.values()));
     }
-  }
-
-  static String rounded(double number) {
-    return Notation.plain(Moments.rounded(number, 3));
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import static io.coppice.learning.Numbers.floats;
 import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.Anonymity;
@@ -280,8 +281,7 @@ final class TableReview {
     if (isTiny() || samples.length() > 1) {
       return Optional.empty();
     }
-    float[] cells = new float[rows.length];
-    IntStream.range(0, rows.length).forEach(i -> cells[i] = column.number(rows[i]));
+    float[] cells = floats(rows.length, i -> column.number(rows[i]));
     DoubleUnaryOperator shared = Levels.ofCells(cells, persons);
     Map<Double, Long> counts = new TreeMap<>();
     Arrays.stream(usual(column))

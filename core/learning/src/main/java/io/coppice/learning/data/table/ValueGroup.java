@@ -1,5 +1,7 @@
 package io.coppice.learning.data.table;
 
+import static io.coppice.learning.Numbers.floats;
+
 import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -158,8 +160,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
   private static List<ValueGroup> of(Column column, int[] rows, long[] persons) {
     IntPredicate hasNumber = i -> Float.isFinite(column.number(rows[i]));
     int[] filled = IntStream.range(0, rows.length).filter(hasNumber).toArray();
-    float[] numbers = new float[filled.length];
-    IntStream.range(0, filled.length).forEach(i -> numbers[i] = column.number(rows[filled[i]]));
+    float[] numbers = floats(filled.length, i -> column.number(rows[filled[i]]));
     float[] levels =
         Levels.published(numbers, Arrays.stream(filled).mapToLong(i -> persons[i]).toArray());
     return of(

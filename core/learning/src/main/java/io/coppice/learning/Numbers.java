@@ -1,0 +1,25 @@
+package io.coppice.learning;
+
+import java.util.Arrays;
+import java.util.function.IntToDoubleFunction;
+
+/** What {@link Arrays} lacks. */
+public final class Numbers {
+
+  private Numbers() {}
+
+  /** An array with the value for each index in turn, rounded to float32. */
+  public static float[] floats(int count, IntToDoubleFunction values) {
+    float[] floats = new float[count];
+    for (int i = 0; i < count; i++) {
+      floats[i] = (float) values.applyAsDouble(i);
+    }
+    return floats;
+  }
+
+  /** The middle value, or the mean of the two middle ones. */
+  public static double median(double[] values) {
+    double[] sorted = Arrays.stream(values).sorted().toArray();
+    return (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]) / 2;
+  }
+}
