@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntToLongFunction;
-import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -39,6 +38,11 @@ public final class Anonymity {
   private static final float HARMLESS = 10;
 
   private Anonymity() {}
+
+  /** Whether some samples belong to fewer than five people. */
+  public static boolean areFew(IntStream samples, IntToLongFunction persons) {
+    return samples.mapToLong(persons).distinct().limit(LEAST_PEOPLE).count() < LEAST_PEOPLE;
+  }
 
   /**
    * The samples for a private run without differential privacy. Their notes say what has changed.
@@ -112,19 +116,17 @@ public final class Anonymity {
    * cover all but a few people, the bias minus their weights belongs to those few.
    */
   private static Dataset withoutUnflagged(Dataset data) {
-    Predicate<IntStream> areFew =
-        samples ->
-            samples.mapToLong(data::person).distinct().limit(LEAST_PEOPLE).count() < LEAST_PEOPLE;
+
     List<BitSet> flags =
         data.samples().flags(data.positions()).stream()
-            .filter(flag -> !areFew.test(flag.stream()))
+            .filter(flag -> !areFew(flag.stream(), data::person))
             .toList();
     for (int first = 0; first < flags.size(); first++) {
       BitSet covered = (BitSet) flags.get(first).clone();
       for (int f = first + 1; f < flags.size() && !covered.intersects(flags.get(f)); f++) {
         covered.or(flags.get(f));
-        if (covered.cardinality() < data.size()
-            && areFew.test(IntStream.range(0, data.size()).filter(i -> !covered.get(i)))) {
+        IntStream others = IntStream.range(0, data.size()).filter(i -> !covered.get(i));
+        if (covered.cardinality() < data.size() && areFew(others, data::person)) {
           return data.subset(covered.stream().toArray())
               .counting(data, ", because columns of 0 and 1 single out fewer than five people.");
         }

@@ -1,6 +1,7 @@
 package io.coppice.learning.data;
 
 import java.util.Optional;
+import java.util.function.IntToDoubleFunction;
 
 /**
  * Limits for the values of one input.
@@ -10,6 +11,22 @@ import java.util.Optional;
 public record Bounds(float low, float high) {
 
   public static final Bounds NONE = new Bounds(Float.NEGATIVE_INFINITY, Float.POSITIVE_INFINITY);
+
+  /**
+   * The widest bounds that five people reach on each side; empty if fewer have a value.
+   *
+   * @param values by index of {@code persons}; NaN for a missing one
+   */
+  public static Optional<Bounds> of(IntToDoubleFunction values, long[] persons) {
+    Finder finder = new Finder();
+    for (int i = 0; i < persons.length; i++) {
+      float value = (float) values.applyAsDouble(i);
+      if (!Float.isNaN(value)) {
+        finder.add(persons[i], value);
+      }
+    }
+    return finder.find();
+  }
 
   /** NaN counts as 0, because a crafted scaling can turn a single value into it. */
   float clamp(float value) {
@@ -28,19 +45,19 @@ public record Bounds(float low, float high) {
   }
 
   /** Finds the widest bounds that five people reach on each side (winsorising). */
-  public static final class Finder {
+  static final class Finder {
 
     private final Top highest = new Top();
     private final Top lowest = new Top();
 
-    public void add(long person, float value) {
+    void add(long person, float value) {
       float number = NONE.clamp(value);
       highest.add(person, number);
       lowest.add(person, -number);
     }
 
     /** Empty with fewer than five people. */
-    public Optional<Bounds> find() {
+    Optional<Bounds> find() {
       if (highest.count < Anonymity.LEAST_PEOPLE) {
         return Optional.empty();
       }

@@ -27,7 +27,8 @@ public final class Levels {
    * @param persons of each value
    */
   public Levels(float[] values, long[] persons) {
-    this(values, persons, bounds(values, persons));
+    this(
+        values, persons, Bounds.of(i -> Bounds.NONE.clamp(values[i]), persons).orElse(Bounds.NONE));
   }
 
   private Levels(float[] values, long[] persons, Bounds bounds) {
@@ -60,12 +61,6 @@ public final class Levels {
     this.levels = Arrays.copyOf(shared, groups);
   }
 
-  private static Bounds bounds(float[] values, long[] persons) {
-    Bounds.Finder finder = new Bounds.Finder();
-    IntStream.range(0, values.length).forEach(i -> finder.add(persons[i], values[i]));
-    return finder.find().orElse(Bounds.NONE);
-  }
-
   /**
    * Rounds values for public figures. The outer levels are means, too, instead of the values of the
    * fifth person. Wild values move no level.
@@ -89,24 +84,17 @@ public final class Levels {
     if (known.levels.length == 0) {
       return _ -> Double.NaN;
     }
-    long lacking =
-        IntStream.range(0, values.length)
-            .filter(i -> Float.isNaN(values[i]))
-            .mapToLong(i -> persons[i])
-            .distinct()
-            .count();
+    IntStream lacking = IntStream.range(0, values.length).filter(i -> Float.isNaN(values[i]));
     float missing =
-        lacking < Anonymity.LEAST_PEOPLE ? known.levels[known.levels.length / 2] : Float.NaN;
+        Anonymity.areFew(lacking, i -> persons[i])
+            ? known.levels[known.levels.length / 2]
+            : Float.NaN;
     return value -> Double.isNaN(value) ? missing : known.round((float) value);
   }
 
   /** The levels of all values but missing and wild ones. */
   private static Levels ofUsual(float[] values, long[] persons) {
-    Bounds.Finder finder = new Bounds.Finder();
-    IntStream.range(0, values.length)
-        .filter(i -> !Float.isNaN(values[i]))
-        .forEach(i -> finder.add(persons[i], values[i]));
-    Bounds usual = finder.find().orElse(Bounds.NONE).widened();
+    Bounds usual = Bounds.of(i -> values[i], persons).orElse(Bounds.NONE).widened();
     int[] kept =
         IntStream.range(0, values.length)
             .filter(i -> usual.clamp(values[i]) == values[i])

@@ -6,7 +6,6 @@ import java.math.RoundingMode;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Means and deviations with few digits, because people copy them between files. */
@@ -56,11 +55,7 @@ public final class Moments {
    * @return none if fewer than five people have one
    */
   public static double[] withoutWild(double[] numbers, long[] persons) {
-    Bounds.Finder finder = new Bounds.Finder();
-    IntStream.range(0, numbers.length)
-        .filter(i -> !Double.isNaN(numbers[i]))
-        .forEach(i -> finder.add(persons[i], (float) numbers[i]));
-    return finder.find().map(Bounds::widened).stream()
+    return Bounds.of(i -> numbers[i], persons).map(Bounds::widened).stream()
         .flatMapToDouble(
             usual -> Arrays.stream(numbers).filter(x -> usual.clamp((float) x) == (float) x))
         .toArray();

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -87,11 +88,8 @@ final class OddValues {
   }
 
   private Optional<String> outliers() {
-    Bounds.Finder finder = new Bounds.Finder();
-    IntStream.range(0, table.rows())
-        .filter(row -> !Float.isNaN(column.number(row)))
-        .forEach(row -> finder.add(row, column.number(row)));
-    Bounds usual = finder.find().map(Bounds::widened).orElse(Bounds.NONE);
+    long[] persons = LongStream.range(0, table.rows()).toArray();
+    Bounds usual = Bounds.of(column::number, persons).map(Bounds::widened).orElse(Bounds.NONE);
     int[] far =
         IntStream.range(0, table.rows())
             .filter(row -> column.number(row) < usual.low() || column.number(row) > usual.high())

@@ -93,8 +93,7 @@ record TableInputs(
     for (int f = 0; f < wanted.size(); f++) {
       if (wanted.get(f) instanceof Feature.Category category) {
         merged.set(f, new ArrayList<>());
-        // So many numbers may be pseudonyms that nobody has recognised, each with many rows.
-        boolean mayName = columns.get(f).isNumber() && columns.get(f).different() >= Role.MANY;
+        boolean mayName = Role.mayHavePseudonyms(columns.get(f));
         long changed = 0;
         for (int i = 0; i < length; i++) {
           int[] found = inputsOf(samples, f, i);

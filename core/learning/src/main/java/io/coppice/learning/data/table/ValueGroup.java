@@ -118,17 +118,14 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
         .filter(
             column ->
                 column.hasWords()
-                    ? column.role() == Role.VALUES || peopleWithValue(data, column) < LEAST
+                    ? column.role() == Role.VALUES || isNearlyEmpty(data, column)
                     : column.role() == Role.VALUES && column.isNumber());
   }
 
-  private static long peopleWithValue(Dataset data, Column column) {
+  private static boolean isNearlyEmpty(Dataset data, Column column) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
-    return IntStream.range(0, data.size())
-        .filter(i -> column.word(samples.lastRow(data.position(i))) != Column.EMPTY)
-        .mapToLong(data::person)
-        .distinct()
-        .count();
+    IntPredicate hasValue = i -> column.word(samples.lastRow(data.position(i))) != Column.EMPTY;
+    return Anonymity.areFew(IntStream.range(0, data.size()).filter(hasValue), data::person);
   }
 
   /**
@@ -138,9 +135,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
    */
   private static List<ValueGroup> withoutFreeText(
       Column column, List<ValueGroup> groups, List<String> known) {
-    // So many numbers may be pseudonyms that nobody has recognised, each with many rows.
-    boolean mayName =
-        column.role() != Role.VALUES || (column.isNumber() && column.different() >= Role.MANY);
+    boolean mayName = column.role() != Role.VALUES || Role.mayHavePseudonyms(column);
     List<String> words =
         groups.stream().flatMap(g -> g.word.stream()).filter(word -> !word.isEmpty()).toList();
     boolean isCategory = TableReview.isCategory(column, words);
@@ -172,7 +167,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
   private static List<ValueGroup> of(
       IntFunction<Float> levels, IntFunction<Optional<String>> words, long[] persons) {
     Predicate<List<Integer>> areEnough =
-        rows -> rows.stream().mapToLong(i -> persons[i]).distinct().limit(LEAST).count() == LEAST;
+        rows -> !Anonymity.areFew(rows.stream().mapToInt(i -> i), i -> persons[i]);
     Map<Float, Map<Optional<String>, List<Integer>>> cells =
         IntStream.range(0, persons.length)
             .boxed()
