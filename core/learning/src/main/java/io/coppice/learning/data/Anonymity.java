@@ -127,7 +127,7 @@ public final class Anonymity {
         covered.or(flags.get(f));
         IntStream others = IntStream.range(0, data.size()).filter(i -> !covered.get(i));
         if (covered.cardinality() < data.size() && areFew(others, data::person)) {
-          return data.subset(covered.stream().toArray())
+          return data.where(covered::get)
               .counting(data, ", because columns of 0 and 1 single out fewer than five people.");
         }
       }
@@ -137,10 +137,8 @@ public final class Anonymity {
 
   private static Dataset withoutRareClasses(Dataset data) {
     Set<String> rare = data.target().isPresent() ? Set.of() : rareClasses(data, data::person);
-    int[] kept =
-        IntStream.range(0, data.size()).filter(i -> !rare.contains(data.className(i))).toArray();
     String names = DataSpec.listed(List.copyOf(rare));
-    return data.subset(kept)
+    return data.where(i -> !rare.contains(data.className(i)))
         .counting(data, ", because fewer than five people have their class: " + names + ".");
   }
 

@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -164,12 +165,12 @@ public final class Dataset {
    * @throws IndexOutOfBoundsException if there is no such sample
    */
   public float wanted(int index) {
-    return labels.wanted(at(index));
+    return labels.wanted(position(index));
   }
 
   /** What people call a sample: the file of an image, else its position from 0. */
   public String name(int index) {
-    return samples.name(at(index));
+    return samples.name(position(index));
   }
 
   /**
@@ -178,7 +179,7 @@ public final class Dataset {
    * this machine.
    */
   public long person(int sample) {
-    return people.person(at(sample));
+    return people.person(position(sample));
   }
 
   /** Number of different {@linkplain #person people}. */
@@ -192,7 +193,8 @@ public final class Dataset {
    */
   public int[][] records() {
     Map<Long, Integer> first = new HashMap<>();
-    return groupedBy(i -> people.isNamed(at(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
+    return groupedBy(
+        i -> people.isNamed(position(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
   }
 
   /** Which samples belong together, by {@link #position}. */
@@ -235,7 +237,7 @@ public final class Dataset {
   /** The samples in groups that must stay together when the data is divided. */
   public int[][] groups() {
     int[] groups = people.groups();
-    return groupedBy(sample -> groups[at(sample)]);
+    return groupedBy(sample -> groups[position(sample)]);
   }
 
   /** The samples that have the same key, in the order of the data. */
@@ -256,12 +258,12 @@ public final class Dataset {
 
   /** Whether it is known what a network should answer. */
   public boolean isKnown(int index) {
-    return labels.isKnown(at(index));
+    return labels.isKnown(position(index));
   }
 
   /** How much a sample counts in training; 1 unless the classes have weights. */
   public float weight(int index) {
-    return labels.weight(at(index));
+    return labels.weight(position(index));
   }
 
   /** The number to predict; empty if it is a class. */
@@ -271,7 +273,7 @@ public final class Dataset {
 
   /** The name of an image's class in the files; empty if it has none. */
   public String className(int index) {
-    return labels.name(at(index));
+    return labels.name(position(index));
   }
 
   /**
@@ -298,7 +300,7 @@ public final class Dataset {
 
   /** The {@link #position} of each sample. */
   public int[] positions() {
-    return IntStream.range(0, size()).map(this::at).toArray();
+    return IntStream.range(0, size()).map(this::position).toArray();
   }
 
   /**
@@ -354,7 +356,7 @@ public final class Dataset {
    * @throws IndexOutOfBoundsException if there is no such image, or {@code target} is too short
    */
   public void copySample(int index, float[] target, int offset) {
-    samples.copy(at(index), target, offset);
+    samples.copy(position(index), target, offset);
   }
 
   /** The same samples, but nobody learns from a column. */
@@ -371,7 +373,7 @@ public final class Dataset {
    * @throws DataFormatException if there is no such column
    */
   public String cell(int index, String column) {
-    return people.cell(at(index), column);
+    return people.cell(position(index), column);
   }
 
   /**
@@ -380,8 +382,14 @@ public final class Dataset {
    * @throws IndexOutOfBoundsException if there is no such image
    */
   public Dataset subset(int[] indices) {
-    int[] chosen = Arrays.stream(indices).map(this::at).toArray();
+    int[] chosen = Arrays.stream(indices).map(this::position).toArray();
     return new Dataset(shape, samples, labels, people, chosen, notes);
+  }
+
+  /** A view of the samples whose index passes a test. */
+  public Dataset where(IntPredicate isKept) {
+    int[] kept = IntStream.range(0, size()).filter(isKept).toArray();
+    return kept.length == size() ? this : subset(kept);
   }
 
   /**
@@ -438,8 +446,7 @@ public final class Dataset {
    * @throws DataFormatException if nobody knows the classes
    */
   public Dataset labelled() {
-    int[] known = IntStream.range(0, size()).filter(i -> labels.isLabelled(at(i))).toArray();
-    return known.length == size() ? this : subset(known);
+    return where(i -> labels.isLabelled(position(i)));
   }
 
   /**
@@ -474,9 +481,7 @@ public final class Dataset {
         with(samples, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
             .labelled();
     Set<String> rare = Anonymity.rareClasses(own, own::person);
-    own.subset(
-            IntStream.range(0, own.size()).filter(i -> !rare.contains(own.className(i))).toArray())
-        .known(spec, DataSpec.USUAL_LEFT_OUT);
+    own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT);
   }
 
   /**
@@ -576,20 +581,20 @@ public final class Dataset {
 
   /** Leaves out the samples whose class the run does not know, unless there are too many. */
   private Dataset known(DataSpec spec, double leftOut) {
-    int[] known = IntStream.range(0, size()).filter(this::isKnown).toArray();
-    if (known.length == size()) {
+    Dataset known = where(this::isKnown);
+    if (known.size() == size()) {
       return this;
     }
     int first = IntStream.range(0, size()).filter(i -> !isKnown(i)).findFirst().orElseThrow();
-    Labels.Name unknown = labels.classes().get(labels.ids()[at(first)]);
+    Labels.Name unknown = labels.classes().get(labels.ids()[position(first)]);
     String reason =
         String.format(
             "%sThere is no class '%s' in this run; its classes are %s.",
             unknown.place(), unknown.name(), DataSpec.listed(spec.classes()));
-    if (size() - known.length > leftOut * size()) {
+    if (size() - known.size() > leftOut * size()) {
       throw new DataFormatException(reason);
     }
-    return subset(known).counting(this, ". " + reason);
+    return known.counting(this, ". " + reason);
   }
 
   /** The settings that {@link #proposal} suggests for a run on this data. */
@@ -604,28 +609,10 @@ public final class Dataset {
    * @throws DataFormatException if the classes are unknown
    */
   public Proposal proposal() {
-    Notes told = new Notes();
-    List<String> classes = target().isPresent() ? List.of() : labels.names();
-    Labels.noteCombined(classes, told);
-
-    Set<String> rare = target().isPresent() ? Set.of() : labelled().rareClasses();
-    told.addIf(
-        !rare.isEmpty() && size() >= Anonymity.LEAST_COUNTED,
-        "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
-        DataSpec.listed(List.copyOf(rare)));
-    DataSpec spec = samples.propose(this, classes, told);
-    return new Proposal(
-        target().isPresent() ? spec.predicting(labelled().proposedTarget()) : spec, told.list());
+    return Proposal.of(this);
   }
 
-  private Target proposedTarget() {
-    double[] numbers =
-        IntStream.range(0, size()).mapToDouble(i -> Double.parseDouble(className(i))).toArray();
-    return Moments.target(
-        size() < Anonymity.LEAST_COUNTED ? numbers : Moments.withoutWild(numbers, sources()));
-  }
-
-  private Set<String> rareClasses() {
+  Set<String> rareClasses() {
     long[] sources = sources();
     return Anonymity.rareClasses(this, i -> sources[i]);
   }
@@ -635,7 +622,7 @@ public final class Dataset {
    * fewer than five people counts as five samples, also in the total.
    */
   public List<Double> shares(List<String> classes) {
-    Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::at));
+    Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::position));
     counts.keySet().removeAll(rareClasses());
     List<String> names = classes.stream().map(Notation::composed).toList();
     names.forEach(name -> counts.putIfAbsent(name, (long) Anonymity.LEAST_PEOPLE));
@@ -645,7 +632,8 @@ public final class Dataset {
 
   /** Where a sample is among all that were read. Subsets and fitted data keep it. */
   public int position(int index) {
-    return at(index);
+    Objects.checkIndex(index, size());
+    return view == null ? index : view[index];
   }
 
   /**
@@ -655,13 +643,8 @@ public final class Dataset {
    */
   public long content(int sample, List<String> columns) {
     return samples
-        .hash(at(sample), columns)
-        .orElseGet(() -> people.content(at(sample)) + className(sample).hashCode());
-  }
-
-  private int at(int index) {
-    Objects.checkIndex(index, size());
-    return view == null ? index : view[index];
+        .hash(position(sample), columns)
+        .orElseGet(() -> people.content(position(sample)) + className(sample).hashCode());
   }
 
   @Override

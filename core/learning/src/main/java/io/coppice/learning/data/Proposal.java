@@ -1,5 +1,6 @@
 package io.coppice.learning.data;
 
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -7,4 +8,32 @@ import java.util.List;
  *
  * @param notes what a person should know before using it, in sentences
  */
-public record Proposal(DataSpec spec, List<String> notes) {}
+public record Proposal(DataSpec spec, List<String> notes) {
+
+  static Proposal of(Dataset data) {
+    Notes notes = new Notes();
+    DataSpec spec = data.target().isPresent() ? forNumber(data, notes) : forClasses(data, notes);
+    return new Proposal(spec, notes.list());
+  }
+
+  private static DataSpec forClasses(Dataset data, Notes notes) {
+    List<String> classes = data.labels().names();
+    Labels.noteCombined(classes, notes);
+    List<String> rare = List.copyOf(data.labelled().rareClasses());
+    notes.addIf(
+        !rare.isEmpty() && data.size() >= Anonymity.LEAST_COUNTED,
+        "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
+        DataSpec.listed(rare));
+    return data.samples().propose(data, classes, notes);
+  }
+
+  private static DataSpec forNumber(Dataset data, Notes notes) {
+    DataSpec spec = data.samples().propose(data, List.of(), notes);
+    Dataset known = data.labelled();
+    double[] numbers = new double[known.size()];
+    Arrays.setAll(numbers, i -> Double.parseDouble(known.className(i)));
+    boolean isTrial = numbers.length < Anonymity.LEAST_COUNTED;
+    return spec.predicting(
+        Moments.target(isTrial ? numbers : Moments.withoutWild(numbers, known.sources())));
+  }
+}

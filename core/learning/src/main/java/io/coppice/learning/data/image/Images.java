@@ -262,9 +262,7 @@ public final class Images implements Samples {
   @Override
   public PixelScaling usualScaling(Dataset data) {
     int step = 1 + data.size() / SCALING_SAMPLES;
-    PixelScaling exact =
-        Moments.of(
-            data.subset(IntStream.iterate(0, i -> i < data.size(), i -> i + step).toArray()));
+    PixelScaling exact = Moments.of(data.where(i -> i % step == 0));
     return new PixelScaling(
         rounded(exact.means(), 0), rounded(exact.deviations(), LEAST_DEVIATION));
   }

@@ -28,7 +28,6 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.DoubleStream;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Opens data sets. The files show the format, so most users need no options. */
@@ -302,8 +301,7 @@ public final class Datasets {
         "Neighbouring rows are alike, as in a log, so results on random test rows may look too"
             + " good. Add a column with times, or separate test data.");
 
-    int[] train = IntStream.range(0, all.size()).filter(i -> !heldOut.get(i)).toArray();
-    return new Parts(
-        all.subset(train).noting(notes.list()), all.subset(heldOut.stream().toArray()), true);
+    Dataset train = all.where(i -> !heldOut.get(i)).noting(notes.list());
+    return new Parts(train, all.where(heldOut::get), true);
   }
 }
