@@ -149,6 +149,12 @@ public record DataSpec(
     return ofClasses(IntStream.range(0, classes).mapToObj(String::valueOf).toList());
   }
 
+  /** For a table, still without classes or a number to predict. */
+  public static DataSpec ofColumns(
+      Optional<String> label, List<Feature> columns, List<String> ignored) {
+    return new DataSpec(label, null, null, columns, ignored, null, null, null, null, null);
+  }
+
   /** For a table. */
   public static DataSpec ofTable(
       Optional<String> label, List<String> classes, List<Feature> columns) {

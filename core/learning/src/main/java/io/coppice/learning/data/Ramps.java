@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedMap;
 
 /**
  * The piecewise-linear encoding of a column of numbers (Gorishniy et al., "On Embeddings for
@@ -85,13 +86,14 @@ public record Ramps(
    * Finds the ramps for a histogram; the same ones on every machine. Knots are quantiles, and five
    * rows reach each outer one.
    *
-   * @param values ascending. Some become knots, so each must rest on five people
-   * @param counts rows with each value, at least 0
+   * @param histogram rows by value. Some values become knots, so each must rest on five people
    * @param missing rows without a value
    * @param columns features of the table, at least 1; wide tables get fewer ramps for each
    * @return empty if fewer than five rows differ from the others
    */
-  public static Optional<Ramps> of(double[] values, long[] counts, long missing, int columns) {
+  public static Optional<Ramps> of(SortedMap<Double, Long> histogram, long missing, int columns) {
+    double[] values = histogram.keySet().stream().mapToDouble(value -> value).toArray();
+    long[] counts = histogram.values().stream().mapToLong(count -> count).toArray();
     long rows = Arrays.stream(counts).sum();
     if (rows < 2 * Anonymity.LEAST_PEOPLE) {
       return Optional.empty();

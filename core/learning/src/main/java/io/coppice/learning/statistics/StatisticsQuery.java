@@ -57,18 +57,11 @@ public record StatisticsQuery(DataSpec spec) {
         ignored.remove(name);
       }
     }
+    DataSpec asked = DataSpec.ofColumns(proposed.label(), columns, ignored);
     return new StatisticsQuery(
-        new DataSpec(
-            proposed.label(),
-            proposed.classes(),
-            null,
-            columns,
-            ignored,
-            null,
-            null,
-            null,
-            null,
-            proposed.target().map(_ -> new Target(0, 1, ""))));
+        proposed.target().isPresent()
+            ? asked.predicting(new Target(0, 1, ""))
+            : asked.with(proposed.classes(), List.of()));
   }
 
   /** With the label, which is the last one. */

@@ -89,8 +89,7 @@ public record TableStatistics(
         "The statistics count rare words as 'other': %s.",
         DataSpec.listed(others));
     List<Feature> features = useful.stream().map(column -> feature(column, useful.size())).toList();
-    DataSpec spec =
-        new DataSpec(asked.label(), null, null, features, ignored, null, null, null, null, null);
+    DataSpec spec = DataSpec.ofColumns(asked.label(), features, ignored);
     DataSpec labelled =
         switch (label) {
           case Distribution.Numbers numbers ->
@@ -128,16 +127,11 @@ public record TableStatistics(
               words.counts().keySet().stream().sorted(Labels.BY_NUMBER_OR_NAME).toList());
       case Distribution.Numbers numbers ->
           new Feature.Number(
-                  numbers.name(),
-                  numbers.moments().mean(),
-                  numbers.moments().deviation(),
-                  OptionalDouble.empty())
-              .with(
-                  Ramps.of(
-                      numbers.counts().keySet().stream().mapToDouble(value -> value).toArray(),
-                      numbers.counts().values().stream().mapToLong(count -> count).toArray(),
-                      numbers.missing(),
-                      columns));
+              numbers.name(),
+              numbers.moments().mean(),
+              numbers.moments().deviation(),
+              OptionalDouble.empty(),
+              Ramps.of(numbers.counts(), numbers.missing(), columns));
     };
   }
 

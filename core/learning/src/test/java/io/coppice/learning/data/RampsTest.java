@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
@@ -24,11 +25,9 @@ class RampsTest {
 
   /** For the values from 0. */
   private static Optional<Ramps> of(int values, IntToLongFunction count, int columns) {
-    return Ramps.of(
-        IntStream.range(0, values).asDoubleStream().toArray(),
-        IntStream.range(0, values).mapToLong(count).toArray(),
-        0,
-        columns);
+    TreeMap<Double, Long> histogram = new TreeMap<>();
+    IntStream.range(0, values).forEach(i -> histogram.put((double) i, count.applyAsLong(i)));
+    return Ramps.of(histogram, 0, columns);
   }
 
   private Dataset table(int rows, IntFunction<Object> cell) throws IOException {

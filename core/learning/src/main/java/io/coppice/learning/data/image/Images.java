@@ -166,6 +166,11 @@ public final class Images implements Samples {
         .noting(isDeep ? aboutRange(pixels.high()) : List.of());
   }
 
+  /** The same for images that name no people. */
+  public static Dataset read(List<Sample> samples) {
+    return read(samples, (rows, content) -> new People(rows.length, content));
+  }
+
   /** Many scanners write 12 bits into files with 16. */
   private static List<String> aboutRange(byte[] high) {
     return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16)

@@ -7,7 +7,6 @@ import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.People;
 import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.ImageFile;
 import io.coppice.learning.data.image.Images;
@@ -139,9 +138,7 @@ public final class Datasets {
         () -> {
           ImageFile image = ImageFile.at(path, String.valueOf(path.getFileName()));
           if (Files.isRegularFile(path) && !Formats.isTable(path) && image.isImage()) {
-            return Images.read(
-                List.of(new Images.Sample(image, "", "", 0)),
-                (_, content) -> new People(1, content));
+            return Images.read(List.of(new Images.Sample(image, "", "", 0)));
           }
           Optional<Dataset> images =
               window == 0 && Files.isDirectory(path)

@@ -8,7 +8,6 @@ import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.People;
 import io.coppice.learning.data.image.ImageFile;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.table.NamedPeople;
@@ -204,9 +203,7 @@ final class ImageFolders {
   DataSource source() {
     if (parts.isEmpty() && inmost.classes().isEmpty()) {
       List<Images.Sample> all = inmost.allImages().map(path -> sample(path, "", 0)).toList();
-      return DataSource.unlabelled(
-          layout(inmost),
-          () -> Images.read(all, (rows, content) -> new People(rows.length, content)));
+      return DataSource.unlabelled(layout(inmost), () -> Images.read(all));
     }
     List<Folder> train = parts.stream().filter(part -> part.isNamed(Formats.TRAIN)).toList();
     List<Path> named = Formats.forTests(parts.stream().map(Folder::path).toList());
@@ -233,8 +230,7 @@ final class ImageFolders {
         folder -> folder.allImages().forEach(path -> all.add(sample(path, folder.name(), 0))));
     Notes notes = new Notes();
     leftOut("file%s without an image", root.all(Folder::others).toList(), notes);
-    return Optional.of(
-        Images.read(all, (rows, content) -> new People(rows.length, content)).noting(notes.list()));
+    return Optional.of(Images.read(all).noting(notes.list()));
   }
 
   /** Reads parts that have a folder for each class. */

@@ -41,7 +41,7 @@ record ClassColumn(Optional<Column> column, String remark) {
    * @param name of the column in the run; a name in data.yaml counts more
    */
   static ClassColumn of(Table table, Optional<String> name) {
-    Optional<String> wanted = table.options().label().or(() -> name).or(table::marked);
+    Optional<String> wanted = title(table, name);
     if (byTitle(table, name).isEmpty()
         && !table.classLines().isEmpty()
         && table.columns().stream().noneMatch(ClassColumn::isPossible)) {
@@ -103,16 +103,13 @@ record ClassColumn(Optional<Column> column, String remark) {
 
   /** As {@link #of}, but by titles alone: no cell can change the result. */
   static Optional<Column> byTitle(Table table, Optional<String> name) {
-    return table
-        .options()
-        .label()
-        .or(() -> name)
-        .or(table::marked)
-        .map(List::of)
-        .orElse(USUAL)
-        .stream()
+    return title(table, name).map(List::of).orElse(USUAL).stream()
         .flatMap(title -> table.find(title).stream())
         .findFirst();
+  }
+
+  private static Optional<String> title(Table table, Optional<String> name) {
+    return table.options().label().or(() -> name).or(table::marked);
   }
 
   private static ClassColumn unknown(String question, Object... values) {

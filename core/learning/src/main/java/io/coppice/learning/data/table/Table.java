@@ -207,8 +207,8 @@ public final class Table {
     Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
     time =
         TimeColumn.among(
-            all.values().stream()
-                .filter(column -> column.size() == rows && column != label.orElse(null))
+            allColumns().stream()
+                .filter(column -> column != label.orElse(null))
                 .filter(column -> !column.isNumber() || !options.keep().contains(column.name()))
                 .filter(column -> options.window() > 1 || !Role.isSurvivalTime(column, columns()))
                 .toList(),
@@ -421,9 +421,7 @@ public final class Table {
                 .mapToObj(p -> IntStream.range(parts.get(p).start(), end(p)).boxed().toList())
                 .toList());
     int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
-    all.values().stream()
-        .filter(column -> column.size() == rows)
-        .forEach(column -> column.reorder(order));
+    allColumns().forEach(column -> column.reorder(order));
     time = time.map(own -> own.reordered(order));
     isReordered = !Arrays.equals(order, allRows());
     lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();

@@ -26,6 +26,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.function.DoubleUnaryOperator;
@@ -103,7 +104,7 @@ final class TableReview {
       reviewClasses(labels.names());
     }
     Optional<String> label = samples.classes().column().map(Column::name);
-    return new DataSpec(label, null, null, features, ignored, null, null, null, null, null);
+    return DataSpec.ofColumns(label, features, ignored);
   }
 
   /** The rows of samples, each once. */
@@ -283,23 +284,21 @@ final class TableReview {
     }
     float[] cells = floats(rows.length, i -> column.number(rows[i]));
     DoubleUnaryOperator shared = Levels.ofCells(cells, persons);
-    Map<Double, Long> counts = new TreeMap<>();
+    SortedMap<Double, Long> counts = new TreeMap<>();
     Arrays.stream(usual(column))
         .map(shared)
         .filter(Double::isFinite)
         .forEach(level -> counts.merge(level, 1L, Long::sum));
-    return Ramps.of(
-        counts.keySet().stream().mapToDouble(level -> level).toArray(),
-        counts.values().stream().mapToLong(count -> count).toArray(),
-        Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count(),
-        samples.features().size());
+    long missing =
+        Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count();
+    return Ramps.of(counts, missing, samples.features().size());
   }
 
   private boolean tellsClass(Column column) {
     int[] classes = new int[column.dictionary().size()];
     Arrays.fill(classes, Labels.NONE);
     for (int sample : chosen) {
-      int word = column.word(samples.starts()[sample] + samples.length() - 1);
+      int word = column.word(samples.lastRow(sample));
       int found = labels.number(sample);
       if (classes[word] != Labels.NONE && classes[word] != found) {
         return false;
