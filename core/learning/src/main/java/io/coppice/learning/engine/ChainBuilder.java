@@ -25,7 +25,6 @@ record ChainBuilder(
     boolean training) {
 
   private static final LayerSpec.MaxPool TWO_BY_TWO = new LayerSpec.MaxPool(2);
-  private static final Axis POINT = new Axis(1, 1, 0);
 
   /** The whole network with its input. */
   LayerChain build(LayerStack stack) {
@@ -62,10 +61,7 @@ record ChainBuilder(
    * sample may be shorter than a vector. Gradients need room after every row.
    */
   private boolean takesWholeMaps(LayerSpec layer) {
-    return !training
-        && layer instanceof LayerSpec.Convolution spec
-        && spec.rows().equals(POINT)
-        && spec.columns().equals(POINT);
+    return !training && layer instanceof LayerSpec.Convolution spec && spec.isPointwise();
   }
 
   private static Form inputForm(Axis rows, Axis columns) {

@@ -134,8 +134,8 @@ record FeatureMaps(
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
-        if (width
-            == 1) { // tables: an inner loop for each value would take longer than their layers
+        // For tables, an inner loop for each value would take longer than their layers.
+        if (width == 1) {
           for (int n = 0; n < samples; n++) {
             values[q + n] = source[p + n * pitch];
           }

@@ -64,8 +64,7 @@ public final class CFile {
   public CFile(TrainedModel model, boolean int8) {
     this.model = model;
     this.int8 = int8;
-    this.parameters = model.parameters().clone();
-    model.mask().zeroPruned(parameters);
+    this.parameters = model.mask().appliedTo(model.parameters());
     LayerStack stack = model.architecture().stack();
     prepare(model.data(), stack.input());
     for (int i = 0; i < stack.layers().size(); i++) {

@@ -37,8 +37,7 @@ public final class CompactModel {
   public static TrainedModel of(TrainedModel model) {
     Architecture architecture = model.architecture();
     LayerStack stack = architecture.stack();
-    float[] parameters = model.parameters().clone();
-    model.mask().zeroPruned(parameters);
+    float[] parameters = model.mask().appliedTo(model.parameters());
     CompactStack smaller = CompactStack.of(stack, useful(stack, model.mask(), parameters));
     Architecture compact =
         architecture.onnx() == null

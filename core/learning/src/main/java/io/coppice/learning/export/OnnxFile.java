@@ -217,8 +217,7 @@ public final class OnnxFile {
 
   /** The user's own graph with the trained weights. */
   private static ModelProto.Builder given(TrainedModel model) {
-    float[] zeroed = model.parameters().clone();
-    model.mask().zeroPruned(zeroed);
+    float[] zeroed = model.mask().appliedTo(model.parameters());
     return OnnxNetwork.of(model.architecture().onnx()).withParameters(zeroed).toBuilder();
   }
 

@@ -63,8 +63,7 @@ final class OnnxGraph {
     // The last node computes the logits.
     graph.getNodeBuilder(graph.getNodeCount() - 1).setOutput(0, output);
     graph.addOutput(info(output, List.of(stack.output().size())));
-    float[] zeroed = parameters.clone();
-    mask.zeroPruned(zeroed);
+    float[] zeroed = mask.appliedTo(parameters);
     for (ParameterTensor tensor : stack.layout().tensors()) {
       graph.addInitializer(
           Protos.tensor(tensor.name(), tensor.shape(), zeroed, tensor.offset(), tensor.size()));

@@ -228,6 +228,13 @@ public final class Mask {
     }
   }
 
+  /** A copy of all parameters in which the pruned ones are zero. */
+  public float[] appliedTo(float[] parameters) {
+    float[] copy = parameters.clone();
+    zeroPruned(copy);
+    return copy;
+  }
+
   /** The mask as factors: 1 for every active parameter, 0 for every pruned one, in layout order. */
   public float[] factors() {
     float[] factors = new float[layout.size()];

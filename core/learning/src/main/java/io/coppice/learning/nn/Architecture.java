@@ -101,6 +101,17 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
     return stack.layout();
   }
 
+  /** Throws an {@link IllegalArgumentException} unless there is a value for each parameter. */
+  public void checkFits(float[] parameters) {
+    int size = layout().size();
+    checkArgument(
+        parameters.length == size,
+        "Network %s has %d parameters, not %d.",
+        network,
+        size,
+        parameters.length);
+  }
+
   /** For every prunable layer, height x width of a convolution's output; 1 for a linear layer. */
   public int[] outputPositions() {
     return stack.outputPositions();

@@ -132,6 +132,11 @@ public sealed interface LayerSpec {
           initialisation);
     }
 
+    /** Whether each output pixel sees only the input pixel at its place. */
+    public boolean isPointwise() {
+      return rows.equals(Axis.SINGLE) && columns.equals(Axis.SINGLE);
+    }
+
     /** The same with another number of output channels. */
     public Convolution withOutputs(int others) {
       return new Convolution(name, others, rows, columns, bias, prunable, initialisation);

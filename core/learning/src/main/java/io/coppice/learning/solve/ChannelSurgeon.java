@@ -4,7 +4,6 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.Axis;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.pruning.UnitMasks;
@@ -68,11 +67,7 @@ public final class ChannelSurgeon implements Solver {
     Set<String> pointwise =
         stack.parameterised().stream()
             .map(LayerStack.Placed::layer)
-            .filter(
-                layer ->
-                    layer instanceof LayerSpec.Convolution own
-                        && own.rows().equals(Axis.SINGLE)
-                        && own.columns().equals(Axis.SINGLE))
+            .filter(layer -> layer instanceof LayerSpec.Convolution own && own.isPointwise())
             .map(LayerSpec.Parameterised::name)
             .collect(Collectors.toSet());
     return units.layers().stream()
@@ -124,8 +119,7 @@ public final class ChannelSurgeon implements Solver {
 
   @Override
   public float[] solve(double[] sums, float[] before, Mask mask) {
-    float[] parameters = before.clone();
-    mask.zeroPruned(parameters);
+    float[] parameters = mask.appliedTo(before);
     BitSet active = new UnitMasks(Units.of(stack), stack.layout()).active(mask);
     int at = sums.length;
     // From the last layer, so that each one knows which of its outputs still matter.

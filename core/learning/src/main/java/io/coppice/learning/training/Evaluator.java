@@ -66,12 +66,7 @@ public final class Evaluator implements AutoCloseable {
   public Evaluation evaluate(float[] model, Mask mask, Dataset data) {
     LabelledBatch.checkFits(data, architecture);
     checkArgument(data.size() != 0, "There are no images to evaluate the model with.");
-    checkArgument(
-        model.length == architecture.layout().size(),
-        "Network %s has %d parameters, not %d.",
-        architecture.network(),
-        architecture.layout().size(),
-        model.length);
+    architecture.checkFits(model);
     fitting.load(model, mask, false);
     LabelledBatch batch = fitting.batch();
     int[] all = IntStream.range(0, data.size()).toArray();

@@ -123,12 +123,7 @@ public final class InitialPruner {
    */
   public Result prune(Dataset data, float[] initial, CostModel cost, long seed, Progress progress) {
     LabelledBatch.checkFits(data, architecture);
-    checkArgument(
-        initial.length == layout.size(),
-        "Network %s has %d parameters, not %d.",
-        architecture.network(),
-        layout.size(),
-        initial.length);
+    architecture.checkFits(initial);
     return new Stage(data, draw(data.size(), seed), initial, cost).run(progress);
   }
 

@@ -25,8 +25,7 @@ public record RecordSum(long[] numbers, int leftOut) {
   public static RecordSum of(
       LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {
     // All records share these vectors: collecting one for each took longer than the training.
-    float[] before = model.clone();
-    mask.zeroPruned(before);
+    float[] before = mask.appliedTo(model);
     float[] after = before.clone();
     float[] step = new float[model.length];
     // Samples without a known label are computed, too. Otherwise the time would count a class.
