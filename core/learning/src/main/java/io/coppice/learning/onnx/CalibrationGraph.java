@@ -88,7 +88,7 @@ public final class CalibrationGraph {
   private String constant(List<Double> numbers) {
     String name = PREFIX + graph.getInitializerCount();
     float[] values = floats(numbers.size(), numbers::get);
-    graph.addInitializer(Protos.tensor(name, List.of(values.length), values, 0, values.length));
+    graph.addInitializer(Protos.tensor(name, List.of(values.length), values));
     return name;
   }
 

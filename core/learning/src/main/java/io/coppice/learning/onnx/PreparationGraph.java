@@ -59,7 +59,6 @@ public final class PreparationGraph {
   private final int length;
 
   private final Set<String> names = new HashSet<>();
-  private final List<NodeProto> nodes = new ArrayList<>();
 
   private PreparationGraph(GraphProto.Builder graph, int length) {
     this.graph = graph;
@@ -87,7 +86,8 @@ public final class PreparationGraph {
   }
 
   private void add(List<Feature> columns) {
-    graph.removeInput(0);
+    List<NodeProto> network = List.copyOf(graph.getNodeList());
+    graph.removeInput(0).clearNode();
     String prepared =
         columns.stream().allMatch(Feature.Number.class::isInstance)
             ? features(columns.stream().map(Feature.Number.class::cast).toList())
@@ -98,8 +98,7 @@ public final class PreparationGraph {
         .forEach(dimension -> shape.add(dimension.getDimValue()));
     node("Reshape", input.getName(), prepared, constant("shape", shape));
     graph.addValueInfo(input);
-    List<NodeProto> network = List.copyOf(graph.getNodeList());
-    graph.clearNode().addAllNode(nodes).addAllNode(network);
+    graph.addAllNode(network);
   }
 
   private String features(List<Feature.Number> columns) {
@@ -118,9 +117,7 @@ public final class PreparationGraph {
                 oneHot(addInput(column.name(), DataType.STRING_VALUE, 1), category.values());
           });
     }
-    NodeProto.Builder joined = nodeOf("Concat", PREFIX + "joined").addAllInput(parts);
-    nodes.add(joined.addAttribute(Protos.integer("axis", 1)).build());
-    return joined.getOutput(0);
+    return alongInputs("Concat", PREFIX + "joined", parts.toArray(String[]::new));
   }
 
   /** Fills missing values and scales as {@link Feature.Number} does. */
@@ -132,13 +129,8 @@ public final class PreparationGraph {
       inputs.addAll(columns.get(c).encoding());
       sources.addAll(Collections.nCopies(columns.get(c).inputs(), (long) c));
     }
-    String cells = own + "/cells";
-    nodes.add(
-        nodeOf("Gather", cells)
-            .addInput(name)
-            .addInput(constant(name + "/sources", sources))
-            .addAttribute(Protos.integer("axis", 1))
-            .build());
+    String cells =
+        alongInputs("Gather", own + "/cells", name, constant(name + "/sources", sources));
     String x =
         node("Max", own + "/raised", cells, values(name + "/low", inputs, Feature.Input::low));
     x = node("Min", own + "/clamped", x, values(name + "/high", inputs, Feature.Input::high));
@@ -152,32 +144,26 @@ public final class PreparationGraph {
   private String oneHot(String name, List<String> words) {
     String own = PREFIX + name;
     int unknown = words.size();
-    NodeProto.Builder encoder =
-        nodeOf("LabelEncoder", own + "/number").setDomain(MACHINE_LEARNING).addInput(name);
+
     AttributeProto.Builder keys =
         AttributeProto.newBuilder().setName("keys_strings").setType(AttributeType.STRINGS);
     Vocabulary known = new Vocabulary(words);
     List<String> spellings = known.spellings();
     spellings.forEach(value -> keys.addStrings(ByteString.copyFromUtf8(value)));
-    nodes.add(
-        encoder
-            .addAttribute(keys)
-            .addAttribute(
-                Protos.integers(
-                    "values_int64s", spellings.stream().mapToLong(known::indexOf).toArray()))
-            .addAttribute(Protos.integer("default_int64", unknown))
-            .build());
+    long[] indices = spellings.stream().mapToLong(known::indexOf).toArray();
+    String number = own + "/number";
+    addNode("LabelEncoder", number, name)
+        .setDomain(MACHINE_LEARNING)
+        .addAttribute(keys)
+        .addAttribute(Protos.integers("values_int64s", indices))
+        .addAttribute(Protos.integer("default_int64", unknown));
+    String depth = constant(name + "/depth", List.of(unknown + 1L));
+    String values = constant(name + "/values", new float[] {0, 1}, List.of(2));
     // [batch, 1, rows] becomes [batch, inputs, 1, rows], and then loses the third axis.
-    NodeProto.Builder oneHot =
-        nodeOf("OneHot", own + "/inputs")
-            .addInput(encoder.getOutput(0))
-            .addInput(constant(name + "/depth", List.of(unknown + 1L)))
-            .addInput(constant(name + "/values", new float[] {0, 1}, List.of(2)))
-            .addAttribute(Protos.integer("axis", 1));
-    nodes.add(oneHot.build());
+    String oneHot = alongInputs("OneHot", own + "/inputs", number, depth, values);
     List<Long> shape =
         length == 1 ? List.of(-1L, unknown + 1L) : List.of(-1L, unknown + 1L, (long) length);
-    return node("Reshape", own + "/flat", oneHot.getOutput(0), constant(name + "/shape", shape));
+    return node("Reshape", own + "/flat", oneHot, constant(name + "/shape", shape));
   }
 
   /**
@@ -194,13 +180,17 @@ public final class PreparationGraph {
     return name;
   }
 
-  private static NodeProto.Builder nodeOf(String type, String output) {
-    return NodeProto.newBuilder().setOpType(type).setName(PREFIX + output).addOutput(output);
+  private NodeProto.Builder addNode(String type, String output, String... inputs) {
+    return Protos.node(graph, type, output, inputs).setName(PREFIX + output);
   }
 
   private String node(String type, String output, String... inputs) {
-    nodes.add(nodeOf(type, output).addAllInput(Arrays.asList(inputs)).build());
-    return output;
+    return addNode(type, output, inputs).getOutput(0);
+  }
+
+  /** A node that works along the second axis of [batch, inputs, rows]. */
+  private String alongInputs(String type, String output, String... inputs) {
+    return addNode(type, output, inputs).addAttribute(Protos.integer("axis", 1)).getOutput(0);
   }
 
   /** One value per input, for each row of a sample. */
@@ -211,7 +201,7 @@ public final class PreparationGraph {
   }
 
   private String constant(String name, float[] values, List<Integer> shape) {
-    graph.addInitializer(Protos.tensor(PREFIX + name, shape, values, 0, values.length));
+    graph.addInitializer(Protos.tensor(PREFIX + name, shape, values));
     return PREFIX + name;
   }
 
