@@ -268,7 +268,8 @@ record ClassColumn(Optional<Column> column, String remark) {
     if (Float.isNaN(value)) {
       return "";
     }
-    int above = (int) limits.stream().filter(limit -> value >= limit).count();
+    // Cells are float32, in which 5.7 is below the double 5.7.
+    int above = (int) limits.stream().filter(limit -> value >= limit.floatValue()).count();
     List<String> names = limits.stream().map(Notation::plain).toList();
     return above == 0
         ? "below " + names.getFirst()

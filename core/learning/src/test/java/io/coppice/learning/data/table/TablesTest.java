@@ -64,6 +64,16 @@ class TablesTest {
   }
 
   @Test
+  void aValueAtALimitIsInTheRangeThatStartsThere() throws IOException {
+    write("data.yaml", "label: hba1c\nranges: [5.7, 6.5]\n");
+
+    Dataset data = read("age,hba1c\n40,5.6\n50,5.7\n60,6.5\n");
+
+    assertThat(IntStream.range(0, 3).mapToObj(data::className))
+        .containsExactly("below 5.7", "5.7 to 6.5", "from 6.5");
+  }
+
+  @Test
   void namesWhatDoesNotFitTheRun() throws IOException {
     Dataset data = read("a,b,label\n1,x,yes\n3,4,perhaps\n");
     Path file = directory.resolve("a.csv");
