@@ -167,6 +167,7 @@ public record DataSpec(
    * @throws IllegalArgumentException if a value is wrong; the message names it
    */
   public static DataSpec read(JsonNode json) {
+    checkArgument(json.isObject(), "The description of the data must be a group.");
     try {
       return JSON.treeToValue(json, DataSpec.class);
     } catch (JsonMappingException e) {

@@ -1,6 +1,7 @@
 package io.coppice.learning.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -10,6 +11,12 @@ import java.util.OptionalDouble;
 import org.junit.jupiter.api.Test;
 
 class DataSpecTest {
+
+  @Test
+  void refusesAListInOneSentence() {
+    assertThatThrownBy(() -> DataSpec.read(new ObjectMapper().readTree("[]")))
+        .hasMessage("The description of the data must be a group.");
+  }
 
   @Test
   void readsWhatItWrites() {
