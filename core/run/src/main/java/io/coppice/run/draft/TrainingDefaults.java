@@ -49,7 +49,7 @@ public final class TrainingDefaults {
    */
   public static Choice agents(int rows, int groups) {
     int usual = rows < SMALL ? 3 : 10;
-    String reason = rows < SMALL ? "fewer than 1,000 rows" : "at least 1,000 rows";
+    String reason = rows < SMALL ? "fewer than 1,000 samples" : "at least 1,000 samples";
     return new Choice(
         "agents.expected",
         String.valueOf(Math.min(usual, groups)),

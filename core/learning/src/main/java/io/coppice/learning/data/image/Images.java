@@ -303,8 +303,8 @@ public final class Images implements Samples {
   }
 
   private synchronized Images in(Format wanted) {
-    if (wanted.equals(format)) {
-      return this;
+    if (wanted.equals(format)) { // without the advice, because the run has chosen the size
+      return new Images(samples, format, new Pixels(bytes, lowBytes), "", this);
     }
     if (!wanted.equals(latest.format)) {
       int count = bytes.length / format.size();

@@ -55,6 +55,16 @@ class LargePhotosTest {
   }
 
   @Test
+  void advisesOnTheSizeOnlyUntilANetworkHasChosenIt() throws IOException {
+    photo("jpg");
+    Dataset data = Datasets.open(directory, Split.TRAIN);
+    Dataset shaped = data.shaped(new Shape(1, 96, 96), ImageFit.CROP);
+
+    assertThat(data.proposal().notes()).anyMatch(note -> note.contains("96 x 96"));
+    assertThat(shaped.proposal().notes()).noneMatch(note -> note.contains("96 x 96"));
+  }
+
+  @Test
   void trainingDecodesOnceAndSeesWhatPredictionsSee() throws IOException {
     Path file = photo("jpg");
     Shape input = MobileNet.USUAL_INPUT;
