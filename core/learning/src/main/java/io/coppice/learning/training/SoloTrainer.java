@@ -30,9 +30,6 @@ public final class SoloTrainer {
   /** Few samples get 800 steps anyway. */
   private static final int MOST_EPOCHS = 150;
 
-  /** The pull is this, divided by the number of samples. */
-  private static final double PRIOR = 15;
-
   /**
    * How to train.
    *
@@ -126,7 +123,8 @@ public final class SoloTrainer {
       int[] batches = random.ints(STEPS * BATCH, 0, samples.size()).toArray();
       mask.scatterAdd(
           trainer.train(samples, batches, STEPS, model, mask, rate, null).activeDelta(), model);
-      pull(model, (float) Math.min(0.1, STEPS * rate * PRIOR / samples.size()));
+      double share = Math.min(0.1, STEPS * rate * WeightDecay.ofSamples(samples.size()));
+      pull(model, (float) (share * WeightDecay.ofClasses(network.classes())));
     }
     return model;
   }

@@ -4,10 +4,10 @@ import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
 
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
+import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.Choice;
 import io.coppice.run.settings.Settings;
 import java.io.PrintWriter;
@@ -104,14 +104,9 @@ public final class TrainingDefaults {
     return !data.features().isEmpty() && data.width() == 1;
   }
 
-  /**
-   * A Gaussian prior on the weights counts less with each row. With many classes, each has a weak
-   * gradient, which the same decay would erase.
-   */
   private static Choice weightDecay(int rows, int classes) {
-    double ofClass = 2.0 / Math.max(2, classes);
-    double decay = Moments.rounded(Math.min(0.03, 15.0 / rows) * ofClass * ofClass, 2);
-    return new Choice(DECAY, Notation.plain(decay), String.format("%,d rows in all", rows));
+    double decay = Math.min(0.03, WeightDecay.ofSamples(rows)) * WeightDecay.ofClasses(classes);
+    return new Choice(DECAY, Notation.plain(decay, 2), String.format("%,d rows in all", rows));
   }
 
   private static Choice rounds(Dataset data, int rows) {

@@ -16,6 +16,7 @@ import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.view.Personalisation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -149,6 +150,21 @@ class TableTrainingTest {
     RunDefinition run = define(data, new RunDraft().set("rounds=60"));
 
     assertThat(test(run, train(run, data), data).accuracy()).isGreaterThan(0.9);
+  }
+
+  /** Otherwise the gain from the other partners would look larger than it is. */
+  @Test
+  void aPartnerAloneLearnsManyClassesToo() throws IOException {
+    Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
+    RunDefinition run = define(data, new RunDraft());
+    Datasets.Parts parts = Datasets.holdOut(run.fit(data));
+
+    float[] alone =
+        Personalisation.alone(run, run.initialParameters(), () -> {})
+            .search(parts.train(), parts.test(), run.learningRate(0))
+            .model();
+
+    assertThat(test(run, alone, data).accuracy()).isGreaterThan(0.9);
   }
 
   /** Partners of earlier versions can take part in such a run. */
