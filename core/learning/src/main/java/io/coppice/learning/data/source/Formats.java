@@ -88,7 +88,7 @@ final class Formats {
         files -> {
           Table table = TableReader.read(files, options, images.haveImages());
           if (images.haveImages()) {
-            ImageTable.find(table, images.byName());
+            ImageTable.find(table, images.byName(table.file()));
           }
           return table.build();
         };

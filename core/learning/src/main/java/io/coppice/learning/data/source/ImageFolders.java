@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -25,6 +26,7 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -337,15 +339,30 @@ final class ImageFolders {
     }
   }
 
-  /** All images by name, also without its folder or its ending. */
-  Map<String, Path> byName() {
+  /**
+   * All images by the names that a table may use: also without their first folders or their ending.
+   * Training and test images may have the same names, so those of the table's own part come first.
+   */
+  Map<String, Path> byName(Path table) {
+    boolean isTest = isForTests(table.getFileName());
+    Comparator<Path> ownFirst =
+        Comparator.comparing(image -> isForTests(root.path.relativize(image)) != isTest);
     Map<String, Path> images = new HashMap<>();
-    for (Path image : root.allImages().toList()) {
-      String name = Notation.composed(image.getFileName().toString());
-      images.put(Notation.composed(relative(image)).replace('\\', '/'), image);
-      images.putIfAbsent(name, image);
-      images.putIfAbsent(name.replaceFirst("\\.[^.]+$", ""), image);
+    for (Path image : root.allImages().sorted(ownFirst).toList()) {
+      String name = Notation.composed(relative(image)).replace('\\', '/');
+      images.put(name, image);
+      while (name.contains("/")) {
+        name = name.substring(name.indexOf('/') + 1);
+        images.putIfAbsent(name, image);
+      }
+      images.putIfAbsent(Notation.composed(Folder.stem(image)), image);
     }
     return images;
+  }
+
+  private static boolean isForTests(Path relative) {
+    List<Path> names =
+        IntStream.range(0, relative.getNameCount()).mapToObj(relative::getName).toList();
+    return !Formats.forTests(names).isEmpty();
   }
 }
