@@ -81,6 +81,13 @@ final class Formats {
   private static DataSource ofDirectory(Path directory, Function<Path, TableOptions> optionsIn) {
     ImageFolders images = ImageFolders.in(directory);
     if (images.haveClasses()) {
+      for (Path file : ending(DataFiles.children(directory), TABLES)) {
+        try {
+          images.consider(TableReader.read(List.of(file), optionsIn.apply(directory), true));
+        } catch (DataFormatException e) {
+          // The images need no table, and a note names this one as left out.
+        }
+      }
       return images.source();
     }
     TableOptions options = optionsIn.apply(directory);

@@ -10,7 +10,9 @@ import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.image.ImageFile;
 import io.coppice.learning.data.image.Images;
+import io.coppice.learning.data.table.ImageMetadata;
 import io.coppice.learning.data.table.NamedPeople;
+import io.coppice.learning.data.table.Table;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -178,6 +180,8 @@ final class ImageFolders {
   /** Folders for training and tests; none if the data is not divided. */
   private final List<Folder> parts;
 
+  private final List<ImageMetadata> tables = new ArrayList<>();
+
   private ImageFolders(Folder root) {
     this.root = root;
     this.inmost = root.inmost();
@@ -190,6 +194,11 @@ final class ImageFolders {
 
   static ImageFolders in(Path directory) {
     return new ImageFolders(Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory)))));
+  }
+
+  /** Takes sites and people from a table, if it names the images. */
+  void consider(Table table) {
+    ImageMetadata.of(table, byName(table.file()), this::relative).ifPresent(tables::add);
   }
 
   boolean haveImages() {
@@ -253,8 +262,23 @@ final class ImageFolders {
     }
     Notes notes = new Notes();
     leftOut("mask%s", List.copyOf(masks), notes);
-    return Images.read(samples, (rows, content) -> NamedPeople.ofImages(samples, rows, content))
-        .noting(notes.list());
+    return decode(samples, notes).noting(notes.list());
+  }
+
+  private Dataset decode(List<Images.Sample> samples, Notes notes) {
+    for (ImageMetadata table : tables) {
+      if (table.covers(samples)) {
+        notes.add(
+            "The folders give the classes; %s may add sites and people.", relative(table.file()));
+        return table.read(samples);
+      }
+    }
+    notes.addIf(
+        !tables.isEmpty(),
+        "No table names all %,d images, so their sites and people are unknown; give each a row with its path, such as %s.",
+        samples.size(),
+        samples.getFirst().file().name());
+    return Images.read(samples, (rows, content) -> NamedPeople.ofImages(samples, rows, content));
   }
 
   private Images.Sample sample(Path path, String className, int row) {
@@ -326,7 +350,9 @@ final class ImageFolders {
             .flatMap(folder -> folder.images.stream())
             .toList();
     leftOut("image%s beside the folders of the classes", homeless, notes);
-    leftOut("file%s without an image", root.all(Folder::others).toList(), notes);
+    List<Path> others = new ArrayList<>(root.all(Folder::others).toList());
+    tables.forEach(table -> others.remove(table.file()));
+    leftOut("file%s without an image", others, notes);
     leftOut("folder%s without further images", root.all(Folder::empty).toList(), notes);
     return notes.list();
   }

@@ -19,12 +19,13 @@ public final class ImageTable {
 
   /** Finds the images of a table in folders beside it, if one of its columns names them. */
   public static void find(Table table, Map<String, Path> known) {
-    for (Column column : table.columns()) {
-      if (2 * column.dictionary().stream().filter(known::containsKey).count() > column.size()) {
-        attach(table, column, known);
-        return;
-      }
-    }
+    fileNames(table, known).ifPresent(column -> attach(table, column, known));
+  }
+
+  static Optional<Column> fileNames(Table table, Map<String, Path> known) {
+    return table.columns().stream()
+        .filter(c -> 2 * c.dictionary().stream().filter(known::containsKey).count() > c.size())
+        .findFirst();
   }
 
   private static void attach(Table table, Column names, Map<String, Path> known) {

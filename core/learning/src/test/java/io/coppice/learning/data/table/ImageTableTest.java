@@ -7,6 +7,8 @@ import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
@@ -25,6 +27,40 @@ class ImageTableTest {
 
   private Datasets.Parts read() {
     return Datasets.parts(directory, Optional.empty());
+  }
+
+  /** Twenty images of ten patients. The table has the last ones, and the last one first. */
+  private void classFolders(String part, int rows) throws IOException {
+    List<String> lines = new ArrayList<>(List.of("image,label,site,patient"));
+    for (int i = 29; i >= 10; i--) {
+      String name = "%s/kind%d/%d.png".formatted(part, i % 2, i);
+      image("photos/" + name, i);
+      lines.add(
+          "%s,kind%d,%s,%s%d".formatted(name, i % 2, i < 20 ? "north" : "south", part, i / 2));
+    }
+    Files.write(directory.resolve(part + ".csv"), lines.subList(0, 1 + rows));
+  }
+
+  @Test
+  void aTableBesideFoldersOfClassesGivesSitesAndPeople() throws IOException {
+    classFolders("train", 20);
+    classFolders("test", 20);
+
+    Datasets.Parts parts = read();
+
+    assertThat(parts.train().people()).isEqualTo(10);
+    assertThat(parts.train().cell(0, "site")).isEqualTo("north");
+    assertThat(parts.test().cell(19, "patient")).isEqualTo("test14");
+    assertThat(parts.notes()).noneMatch(note -> note.startsWith("Left out"));
+  }
+
+  @Test
+  void tablesThatCannotBeUsedAreNamed() throws IOException {
+    classFolders("train", 19);
+    Files.writeString(directory.resolve("broken.xlsx"), "PK");
+
+    assertThat(String.join(" ", read().notes()))
+        .contains("No table names all 20 images", "without an image (broken.xlsx)");
   }
 
   @Test
