@@ -135,6 +135,11 @@ public final class LocalData {
   }
 
   private LocalData(Options options, RunDraft draft, Supplier<Datasets.Parts> reader) {
+    if (!draft.trainsNetwork()) {
+      throw UserError.badInput(
+          "algorithm is %s, which trains no network; leave it out, and read a table's statistics afterwards with 'coppice statistics --dir'.",
+          draft.algorithm().orElseThrow());
+    }
     this.options = options;
     UserError.checkAtLeast("--test-every", options.testEvery(), 1);
     options

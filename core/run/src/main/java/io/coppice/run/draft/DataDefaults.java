@@ -12,9 +12,7 @@ import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.run.Algorithm;
 import io.coppice.run.settings.Consent;
-import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -109,15 +107,7 @@ public final class DataDefaults {
         && Math.max(size.height(), size.width()) >= PHOTO
         && wanted.map(MobileNet::takes).orElse(true)
         && data.target().or(() -> draft.data("target").target()).isEmpty()
-        && trainsNetwork(draft);
-  }
-
-  private static boolean trainsNetwork(RunDraft draft) {
-    return draft
-        .text(Settings.ALGORITHM)
-        .flatMap(Algorithm::find)
-        .map(Algorithm::trainsNetwork)
-        .orElse(true);
+        && draft.trainsNetwork();
   }
 
   /** Whether the user has chosen a network that takes one input for each number. */
@@ -180,7 +170,7 @@ public final class DataDefaults {
       RunDraft draft, Dataset data, DataSpec proposed, Consumer<String> notes) {
     if (proposed.columns().isEmpty()
         || draft.text(FILE).or(() -> draft.text("data.columns")).isPresent()
-        || !trainsNetwork(draft)) {
+        || !draft.trainsNetwork()) {
       return Optional.empty();
     }
     StatisticsQuery query =

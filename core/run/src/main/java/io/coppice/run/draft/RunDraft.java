@@ -290,6 +290,14 @@ public final class RunDraft {
         .or(() -> Optional.of(Solve.NAME).filter(_ -> hasNewHead() || Pretrained.isSolved(this)));
   }
 
+  /** False if the user has chosen an algorithm without a network, such as statistics. */
+  public boolean trainsNetwork() {
+    return text(Settings.ALGORITHM)
+        .flatMap(Algorithm::find)
+        .map(Algorithm::trainsNetwork)
+        .orElse(true);
+  }
+
   /** Whether the run solves a head instead of training. */
   public boolean solves() {
     return algorithm().equals(Optional.of(Solve.NAME));

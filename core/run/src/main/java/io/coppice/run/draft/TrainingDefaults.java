@@ -65,7 +65,7 @@ public final class TrainingDefaults {
    * @param ofAgent rows of each agent
    */
   public static List<Choice> of(RunDraft draft, Dataset data, int rows, int ofAgent) {
-    if (draft.solves()) {
+    if (draft.solves() || !draft.trainsNetwork()) {
       return List.of();
     }
     int batch =

@@ -54,6 +54,13 @@ class DataDefaultsTest {
         .containsExactly("tabular", batch, steps, rounds, "false", decay);
   }
 
+  @Test
+  void anAlgorithmWithoutANetworkKeepsItsOwnRounds() throws IOException {
+    RunDraft draft = new RunDraft().set("algorithm=statistics");
+
+    assertThat(TrainingDefaults.of(draft, table(10), 120, 32)).isEmpty();
+  }
+
   private static RunDefinition definition(RunDraft draft, Dataset data) {
     TrainingRun run =
         DataDefaults.of(draft, data, data.spec())
