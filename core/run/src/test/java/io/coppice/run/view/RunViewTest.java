@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.Growth;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.NumberMetrics;
@@ -223,20 +224,27 @@ class RunViewTest {
 
   /** A finished run. If it continues another one, the first evaluation is that before round 0. */
   private RunView finished(String id, RunView earlier, Evaluation... evaluations) {
+    int classes = ((ClassMetrics) evaluations[0].metrics()).samples().size();
     int first = earlier == null ? 0 : -1;
     TrainingRun.Builder definition =
         Definitions.run(id)
             .setSignatures(SignatureRule.OPTIONAL)
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), classes))
             .setRounds(evaluations.length + first);
     if (earlier != null) {
       EarlierRound from = new EarlierRound(earlier.run().id(), 0, ByteBuffer.allocate(32));
       definition.setModel(
-          ContinuedModel.toLog(earlier.run(), from, 2, _ -> earlier.run().initialParameters()));
+          ContinuedModel.toLog(
+              earlier.run(),
+              from,
+              classes,
+              layout ->
+                  Growth.withClasses(
+                      earlier.run().initialParameters(), earlier.run().layout(), layout)));
     }
     RunDefinition run = RunDefinition.of(definition.build(), 42);
     RunState state = new RunState(run);
-    RunView view = new RunView(serdes, run, null, List::of);
+    RunView view = new RunView(serdes, run, null, () -> List.of(earlier.run(), run));
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (String agent : List.of("a", "b")) {
       ledger(
@@ -282,6 +290,25 @@ class RunViewTest {
     assertThat(next.bestRound()).map(RoundProgress::round).contains(-1);
     assertThat(Assessment.of(next).level()).isEqualTo(Assessment.Level.NO_GAIN);
     assertThat(Continuation.source("last", List.of(good, next), next)).isSameAs(next);
+  }
+
+  /** The test data have no sample of the third class. */
+  private static Evaluation rightOfThree(int each, double loss) {
+    List<Integer> samples = List.of(100, 100, 0);
+    return new Evaluation(
+        new ClassMetrics(samples, samples, List.of(each, each, 0), OptionalDouble.empty()),
+        loss,
+        200);
+  }
+
+  @Test
+  void aNewClassIsWorthAFallByChanceButNoMore() {
+    RunView good = finished("good", null, right(83, 83, 0.41));
+    RunView next = finished("next", good, rightOfThree(83, 0.41), rightOfThree(80, 0.42));
+    RunView bad = finished("bad", good, rightOfThree(83, 0.41), rightOfThree(70, 0.6));
+
+    assertThat(next.bestRound()).map(RoundProgress::round).contains(0);
+    assertThat(bad.bestRound()).map(RoundProgress::round).contains(-1);
   }
 
   @Test
