@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.solve.Gratings;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
@@ -97,10 +96,9 @@ class LotsTest {
   private void addPhotos(String label, int from, int to) throws IOException {
     Path folder = Files.createDirectories(directory.resolve("photos").resolve(label));
     for (int i = from; i < to; i++) {
-      BufferedImage image =
-          new BufferedImage(Gratings.SIDE, Gratings.SIDE, BufferedImage.TYPE_BYTE_GRAY);
-      int[] pixels = new Random(i).ints(Gratings.SIDE * Gratings.SIDE, 0, 256).toArray();
-      image.getRaster().setPixels(0, 0, Gratings.SIDE, Gratings.SIDE, pixels);
+      BufferedImage image = new BufferedImage(32, 32, BufferedImage.TYPE_BYTE_GRAY);
+      int[] pixels = new Random(i).ints(32 * 32, 0, 256).toArray();
+      image.getRaster().setPixels(0, 0, 32, 32, pixels);
       ImageIO.write(image, "png", folder.resolve(i + ".png").toFile());
     }
   }
@@ -109,7 +107,9 @@ class LotsTest {
   private int solvedWith(String classes) throws IOException {
     RunDraft draft =
         new RunDraft()
-            .set("model.file=" + Gratings.write(2, directory.resolve("net.onnx")))
+            .set(
+                "model.file="
+                    + Repository.file("core/learning/src/test/resources/onnx/resnet8.onnx"))
             .set("algorithm=solve")
             .set("data.classes=" + classes);
     RunDefinition run = RunDefinition.of(draft.complete().build(), 0);
