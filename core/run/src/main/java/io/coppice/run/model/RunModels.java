@@ -36,11 +36,6 @@ public final class RunModels {
     if (found.isEmpty() || found.get().round() <= round) {
       return found;
     }
-    return replayed(round, log, run);
-  }
-
-  /** Like {@link #after}, but it reads the initial model and the aggregates, and no checkpoint. */
-  public static Optional<RunModel> replayed(int round, Log log, RunDefinition run) {
     log.checkNotArchived(run);
     return folded(log, run, Start.INITIAL_MODEL, round);
   }

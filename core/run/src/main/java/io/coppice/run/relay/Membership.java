@@ -36,7 +36,7 @@ public record Membership(
   /**
    * @throws UserError if the client properties do not name the partner
    */
-  public static Membership of(ClusterConfig cluster) {
+  static Membership of(ClusterConfig cluster) {
     Map<String, String> properties = cluster.clientProperties();
     if (!properties.containsKey(PARTNER) || !properties.containsKey(KEY)) {
       throw UserError.badInput(

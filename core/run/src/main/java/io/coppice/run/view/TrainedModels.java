@@ -3,11 +3,8 @@ package io.coppice.run.view;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.relay.Membership;
-import java.util.Optional;
 
 /** Turns the models in a log into ones that predict. */
 public final class TrainedModels {
@@ -36,23 +33,6 @@ public final class TrainedModels {
   /** The model that {@code coppice result} takes, of a run with a closed round. */
   public static RunModel best(Log log, RunView view) {
     int best = view.bestRound().map(RoundProgress::round).orElse(view.lastClosedRound());
-    Optional<RunModel> model =
-        hasCachedSums(log, view)
-            ? RunModels.replayed(best, log, view.run())
-            : RunModels.after(best, log, view.run());
-    return model.orElseThrow();
-  }
-
-  /**
-   * A partner has the one or two sums of its solved run on disk. The last checkpoint would be a
-   * further download.
-   */
-  private static boolean hasCachedSums(Log log, RunView view) {
-    RunDefinition run = view.run();
-    return Solve.isOf(run.definition())
-        && !view.isArchived()
-        && log.cluster().isRelayed()
-        && run.isPrivate()
-        && run.partnerKey(Membership.of(log.cluster()).partner()).isPresent();
+    return RunModels.after(best, log, view.run()).orElseThrow();
   }
 }
