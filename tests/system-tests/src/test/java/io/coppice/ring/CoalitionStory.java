@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.coppice.console.CommandRun;
+import io.coppice.console.join.PartnerHome;
 import io.coppice.ring.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
@@ -138,6 +139,15 @@ abstract class CoalitionStory {
             assertTimeoutPreemptively(
                 Await.LIMIT, () -> command("run watch", run), () -> situation(run)))
         .contains("Run " + run + " is finished");
+  }
+
+  void awaitChoice(Machine hospital, String run) {
+    PartnerHome home =
+        new PartnerHome("", hospital.file(hospital.file("").getFileName().toString()));
+    Await.until(
+        run + " is considered",
+        () -> home.lines("models.txt").stream().anyMatch(line -> line.startsWith(run + " ")),
+        joins.get(hospital)::output);
   }
 
   void awaitEnd(String run) {

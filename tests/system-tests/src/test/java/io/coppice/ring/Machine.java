@@ -40,14 +40,25 @@ final class Machine implements AutoCloseable {
 
   /** Runs a command to its end, and returns what it prints. */
   String run(String... arguments) {
-    Command command = start(arguments);
-    Await.until(command + " ends", () -> !command.process.isAlive(), command::output);
-    assertThat(command.process.exitValue()).as(command.output()).isZero();
-    return command.output();
+    return start(arguments).succeed();
+  }
+
+  /** The same for a line of shell. */
+  String shell(String line) {
+    return type(line).succeed();
+  }
+
+  /** Starts a line of shell, with {@code coppice} on the path. */
+  Command type(String line) {
+    return launch("bash", "-o", "pipefail", "-c", line);
   }
 
   Command start(String... arguments) {
-    Command command = new Command(arguments);
+    return launch(coppice.toString(), arguments);
+  }
+
+  private Command launch(String program, String... arguments) {
+    Command command = new Command(program, arguments);
     commands.add(command);
     return command;
   }
@@ -70,8 +81,8 @@ final class Machine implements AutoCloseable {
     private final Path output;
     private final Process process;
 
-    private Command(String... arguments) {
-      words.add(coppice.toString());
+    private Command(String program, String... arguments) {
+      words.add(program);
       words.addAll(List.of(arguments));
       output = file("output-" + commands.size() + ".txt");
       ProcessBuilder builder =
@@ -80,6 +91,7 @@ final class Machine implements AutoCloseable {
               .redirectErrorStream(true)
               .redirectOutput(output.toFile());
       builder.environment().put("COPPICE_JAVA_OPTS", JAVA_OPTIONS);
+      builder.environment().put("PATH", coppice.getParent() + ":" + System.getenv("PATH"));
       builder.environment().putAll(environment);
       try {
         process = builder.start();
@@ -87,6 +99,17 @@ final class Machine implements AutoCloseable {
         throw new AssertionError(e);
       }
       Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
+    }
+
+    /** Waits for the end. */
+    int exitCode() {
+      Await.until(this + " ends", () -> !process.isAlive(), this::output);
+      return process.exitValue();
+    }
+
+    private String succeed() {
+      assertThat(exitCode()).as("%s%n%s", this, output()).isZero();
+      return output();
     }
 
     /** Answers the next questions. */

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.console.CommandRun;
-import io.coppice.console.join.PartnerHome;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.ring.Machine.Command;
 import io.coppice.run.relay.Membership;
@@ -94,15 +93,6 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(accuracy).as(job.err()).isGreaterThan(Math.max(0.85, bestAccuracy - 0.05));
     bestAccuracy = Math.max(bestAccuracy, accuracy);
     return job.err();
-  }
-
-  private void awaitChoice(Machine hospital, String run) {
-    PartnerHome home =
-        new PartnerHome("", hospital.file(hospital.file("").getFileName().toString()));
-    Await.until(
-        run + " is considered",
-        () -> home.lines("models.txt").stream().anyMatch(line -> line.startsWith(run + " ")),
-        joins.get(hospital)::output);
   }
 
   /** South swaps its labels by mistake. East is hostile, and poisons its data in the same way. */
