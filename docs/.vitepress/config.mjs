@@ -100,7 +100,7 @@ const sidebar = Object.entries(navigation).map(([reader, pages]) => ({
 
 // Commands and tables need about the width that GitHub gives them.
 const wide = `
-  html:root { --vp-layout-max-width: 1600px; --vp-code-font-size: 0.82em }
+  html:root { --vp-code-font-size: 0.82em }
   #app .VPDoc .content-container { max-width: none }`
 
 export default defineConfig({
