@@ -21,6 +21,7 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -43,18 +44,6 @@ final class Lots {
 
   private final PartnerHome home;
   private final String file;
-
-  /** What a history compares. */
-  private enum Compared {
-    /** Samples with their classes. */
-    SAMPLES,
-    /** Images alone. Otherwise a renamed class would pass for a lot of new people. */
-    IMAGES,
-    /** The images of each class, with those of every earlier class, whatever its name was. */
-    CLASSES
-  }
-
-  private final Compared compared;
 
   /** People by whom two selections must differ. */
   private final int lot;
@@ -79,7 +68,7 @@ final class Lots {
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   Lots(PartnerHome home, Dataset data) {
-    this(home, data, Compared.SAMPLES, "samples.txt", () -> columns(data));
+    this(home, data, LOT, "samples.txt", () -> columns(data));
   }
 
   /**
@@ -90,7 +79,7 @@ final class Lots {
     this(
         home,
         data,
-        Compared.SAMPLES,
+        LOT,
         prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
@@ -100,15 +89,10 @@ final class Lots {
   }
 
   private Lots(
-      PartnerHome home,
-      Dataset data,
-      Compared compared,
-      String file,
-      Supplier<List<String>> firstColumns) {
+      PartnerHome home, Dataset data, int lot, String file, Supplier<List<String>> firstColumns) {
     this.home = home;
     this.file = file;
-    this.compared = compared;
-    this.lot = compared == Compared.CLASSES ? Anonymity.LEAST_PEOPLE : LOT;
+    this.lot = lot;
     List<String> lines = home.lines(file);
     this.columns =
         lines.isEmpty()
@@ -122,7 +106,7 @@ final class Lots {
       ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
       Map<Long, Integer> copies = new HashMap<>();
       for (int i = 0; i < data.size(); i++) {
-        long content = compared == Compared.SAMPLES ? data.content(i, columns) : data.person(i);
+        long content = data.content(i, columns);
         present.put(
             data.position(i),
             number(
@@ -140,17 +124,22 @@ final class Lots {
     }
   }
 
-  /** A further history for images, which ignores their classes. */
-  static Lots ofImages(PartnerHome home, Dataset data) {
-    return new Lots(home, data, Compared.IMAGES, "images.txt", List::of);
-  }
-
   /**
-   * A history in which each class is a selection. Sums by class are exact, so they would show the
-   * only new image of a class, however many the other classes have got.
+   * A history for each class of images. Sums by class are exact, so they would show the only new
+   * image of a class, however many the other classes have got.
    */
-  static Lots byClass(PartnerHome home, Dataset data) {
-    return new Lots(home, data, Compared.CLASSES, "classes.txt", List::of);
+  static List<Lots> byClass(PartnerHome home, Dataset labelled) {
+    return Stream.of(labelled.groupedBy(labelled::label))
+        .map(labelled::subset)
+        .map(
+            own ->
+                new Lots(
+                    home,
+                    own,
+                    Anonymity.LEAST_PEOPLE,
+                    "class-" + hash(own.className(0)) + ".txt",
+                    List::of))
+        .toList();
   }
 
   /** The samples that several histories allow. What one leaves out is a change for the others. */
@@ -206,16 +195,23 @@ final class Lots {
     return part(fitted, numbers(selection)::get);
   }
 
+  /** Samples that this history is not about stay. */
   private Dataset part(Dataset data, IntPredicate which) {
     return data.subset(
         IntStream.range(0, data.size())
-            .filter(i -> which.test(present.get(data.position(i))))
+            .filter(
+                i ->
+                    !present.containsKey(data.position(i))
+                        || which.test(present.get(data.position(i))))
             .toArray());
   }
 
   private BitSet numbers(Dataset data) {
     BitSet all = new BitSet();
-    IntStream.of(data.positions()).map(present::get).forEach(all::set);
+    IntStream.of(data.positions())
+        .mapToObj(present::get)
+        .filter(Objects::nonNull)
+        .forEach(all::set);
     return all;
   }
 
@@ -225,26 +221,14 @@ final class Lots {
    * @param wanted the part of the data that a run can use
    */
   Dataset choose(Dataset wanted) {
-    BitSet chosen = new BitSet();
-    selections(wanted).forEach(selection -> chosen.or(allowedPart(selection)));
-    return chosen.cardinality() == wanted.size() ? wanted : part(wanted, chosen::get);
-  }
-
-  private List<BitSet> selections(Dataset data) {
-    return compared == Compared.CLASSES
-        ? Stream.of(data.groupedBy(data::label)).map(data::subset).map(this::numbers).toList()
-        : List.of(numbers(data));
-  }
-
-  /** May change its argument. */
-  private BitSet allowedPart(BitSet chosen) {
+    BitSet chosen = numbers(wanted);
     if (isAllowed(chosen)) {
-      return chosen;
+      return wanted;
     }
     // New samples wait, and the same others stay out as before.
     for (BitSet earlier : used.reversed()) {
       if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * lot)) {
-        return earlier;
+        return part(wanted, earlier::get);
       }
     }
     List<List<Integer>> people =
@@ -254,7 +238,7 @@ final class Lots {
     while (!isAllowed(chosen) && !people.isEmpty()) {
       people.removeLast().forEach(chosen::clear);
     }
-    return chosen;
+    return part(wanted, chosen::get);
   }
 
   private boolean isAllowed(BitSet selection) {
@@ -270,9 +254,9 @@ final class Lots {
 
   /** Remembers a selection before it is used. */
   void remember(Dataset chosen) {
-    List<BitSet> fresh = selections(chosen).stream().filter(one -> !used.contains(one)).toList();
-    if (!fresh.isEmpty()) {
-      used.addAll(fresh);
+    BitSet selection = numbers(chosen);
+    if (!used.contains(selection)) {
+      used.add(selection);
       String head =
           columns.stream()
               .map(name -> URLEncoder.encode(name, UTF_8))

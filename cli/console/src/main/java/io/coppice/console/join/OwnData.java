@@ -282,10 +282,7 @@ public final class OwnData {
     // history.
     List<Lots> ofRun = new ArrayList<>();
     if (Solve.isOf(run.definition())) {
-      ofRun.add(Lots.byClass(home, data));
-    }
-    if (data.height() > 1) {
-      ofRun.add(Lots.ofImages(home, data));
+      ofRun.addAll(Lots.byClass(home, usable(data)));
     }
     ofRun.add(new Lots(home, data, run.dataSpec(), Statistics.isOf(run) ? "counted-" : "samples-"));
     Dataset chosen = Lots.choose(ofRun, all.within(fitted, lot));

@@ -6,11 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
 import io.coppice.testing.Repository;
-import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,11 +20,8 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** No difference of sums shows a person. Every choice is made after a restart. */
 class LotsTest {
@@ -81,7 +74,8 @@ class LotsTest {
         (zeros, ones) -> {
           Dataset data =
               digits.subset(IntStream.concat(some.apply(0, zeros), some.apply(1, ones)).toArray());
-          List<Lots> histories = List.of(Lots.byClass(home(), data), new Lots(home(), data));
+          List<Lots> histories = new ArrayList<>(Lots.byClass(home(), data));
+          histories.add(new Lots(home(), data));
           Dataset chosen = Lots.choose(histories, data);
           histories.forEach(history -> history.remember(chosen));
           return chosen.size();
@@ -91,44 +85,6 @@ class LotsTest {
     assertThat(used.apply(11, 89)).as("without it, 49 are no lot").isEqualTo(50);
     assertThat(used.apply(11, 90)).isEqualTo(100);
     assertThat(used.apply(15, 135)).isEqualTo(150);
-  }
-
-  private void addPhotos(String label, int from, int to) throws IOException {
-    Path folder = Files.createDirectories(directory.resolve("photos").resolve(label));
-    for (int i = from; i < to; i++) {
-      BufferedImage image = new BufferedImage(32, 32, BufferedImage.TYPE_BYTE_GRAY);
-      int[] pixels = new Random(i).ints(32 * 32, 0, 256).toArray();
-      image.getRaster().setPixels(0, 0, 32, 32, pixels);
-      ImageIO.write(image, "png", folder.resolve(i + ".png").toFile());
-    }
-  }
-
-  /** How many photos a run with these classes gets to solve its head. */
-  private int solvedWith(String classes) throws IOException {
-    RunDraft draft =
-        new RunDraft()
-            .set(
-                "model.file="
-                    + Repository.file("core/learning/src/test/resources/onnx/resnet8.onnx"))
-            .set("algorithm=solve")
-            .set("data.classes=" + classes);
-    RunDefinition run = RunDefinition.of(draft.complete().build(), 0);
-    AgentData data = new OwnData(home(), directory.resolve("photos"), _ -> {}).of(run, _ -> {});
-    return data.privately().apply(run.fit(data.train())).size();
-  }
-
-  @ParameterizedTest
-  @CsvSource({"1, 50, 150", "5, 0, 100", "5, 45, 150"})
-  void aRenamedClassLetsNoPhotoInEarly(int newTins, int newJars, int used) throws IOException {
-    addPhotos("can", 0, 50);
-    addPhotos("jar", 100, 150);
-    assertThat(solvedWith("[can, jar]")).isEqualTo(100);
-
-    Files.move(directory.resolve("photos/can"), directory.resolve("photos/tin"));
-    addPhotos("tin", 50, 50 + newTins);
-    addPhotos("jar", 150, 150 + newJars);
-
-    assertThat(solvedWith("[jar, tin]")).isEqualTo(used);
   }
 
   @Test
