@@ -142,9 +142,13 @@ public final class AgentService extends RunService {
     runners.clear();
   }
 
-  /** Joins unfinished runs again, as after a crash, because the data have changed. */
-  public void rejoin() {
-    restarts.add(runner -> runner.phase() != EdgeAgent.Phase.FINISHED);
+  /**
+   * Joins unfinished runs again, as after a crash, because the data have changed.
+   *
+   * @param upToDate ids of runs that have the new data already
+   */
+  public void rejoin(List<String> upToDate) {
+    restarts.add(runner -> runner.phase() != EdgeAgent.Phase.FINISHED && !upToDate.contains(runner.run().id()));
   }
 
   /** Checks again the runs that the agent has not joined, because its owner has answered. */

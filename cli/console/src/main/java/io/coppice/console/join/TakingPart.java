@@ -106,7 +106,7 @@ public final class TakingPart implements AutoCloseable {
   private AgentData dataFor(RunDefinition run) {
     try {
       if (data.refreshFor(run.id(), this::say)) { // the next look may be minutes away
-        onNewData();
+        onNewData(List.of(run.id()));
       }
       new Readings(home)
           .recompute(run, log)
@@ -237,13 +237,13 @@ public final class TakingPart implements AutoCloseable {
 
   private void takeNewData() {
     if (data.refresh(this::say)) {
-      onNewData();
+      onNewData(List.of());
     }
   }
 
-  private void onNewData() {
+  private void onNewData(List<String> upToDate) {
     baseline.onNewSamples(data.newest());
-    agent.rejoin();
+    agent.rejoin(upToDate);
   }
 
   private synchronized void say(String line) {
