@@ -230,9 +230,9 @@ public final class LinearDiscriminant implements Solver {
       adapted[bias.offset() + c] +=
           (float) Math.log(COMMON_PRIOR + (1 - COMMON_PRIOR) * counts[c] / expected);
     }
-    // Pearson's test, at three standard deviations.
+    // Pearson's test, at three standard deviations. The images of a person or a clip count as one.
     int freedom = seen.length - 1;
-    return chiSquared > freedom + 3 * Math.sqrt(2 * freedom)
+    return chiSquared * images.groups().length / images.size() > freedom + 3 * Math.sqrt(2 * freedom)
         ? Optional.of(adapted)
         : Optional.empty();
   }
