@@ -37,9 +37,9 @@ THEMES = {
     "dark": {"text": "#e6edf3", "alone": "#636c76", "together": "#56c271", "pooled": "#4f7cb0"},
 }
 LEGEND = {
-    "alone": "alone, with the best tool",
-    "together": "together, with Coppice; data stay at home",
-    "pooled": "pooled, with the best tool",
+    "alone": "each site alone",
+    "together": "together with Coppice: private, pruned, default settings",
+    "pooled": "all data pooled in one place",
 }
 MARGIN = 0.01  # scores that differ by less count as equal
 
@@ -99,7 +99,7 @@ class Peers:
         """The score on a site's test rows; NaN if they are too few."""
         rows = (self.sites == site) & ~self.is_train
         x, y = self.x[rows], self.y[rows]
-        if len(set(y)) < 2:
+        if len(set(y)) < (2 if self.is_binary or self.is_number else 1):
             return np.nan
         if self.is_binary:
             return roc_auc_score(y, model.predict_proba(x)[:, -1])

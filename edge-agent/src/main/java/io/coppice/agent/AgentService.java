@@ -148,7 +148,9 @@ public final class AgentService extends RunService {
    * @param upToDate ids of runs that have the new data already
    */
   public void rejoin(List<String> upToDate) {
-    restarts.add(runner -> runner.phase() != EdgeAgent.Phase.FINISHED && !upToDate.contains(runner.run().id()));
+    restarts.add(
+        runner ->
+            runner.phase() != EdgeAgent.Phase.FINISHED && !upToDate.contains(runner.run().id()));
   }
 
   /** Checks again the runs that the agent has not joined, because its owner has answered. */

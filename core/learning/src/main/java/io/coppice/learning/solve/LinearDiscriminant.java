@@ -232,7 +232,8 @@ public final class LinearDiscriminant implements Solver {
     }
     // Pearson's test, at three standard deviations. The images of a person or a clip count as one.
     int freedom = seen.length - 1;
-    return chiSquared * images.groups().length / images.size() > freedom + 3 * Math.sqrt(2 * freedom)
+    return chiSquared * images.groups().length / images.size()
+            > freedom + 3 * Math.sqrt(2 * freedom)
         ? Optional.of(adapted)
         : Optional.empty();
   }
