@@ -80,13 +80,15 @@ def site_scores(report):
 
 
 class Peers:
-    """The usual tools for tables, on the columns that Coppice has used, and on the site."""
+    """The usual tools for tables, on the columns that Coppice has used, and perhaps the site."""
 
-    def __init__(self, data, settings, seed):
+    def __init__(self, data, settings, seed, with_site):
         train, test = (pd.read_csv(data / f"{name}.csv", dtype={"site": str}) for name in PARTS)
         label = settings["data.label"]
         rows = pd.concat([train, test], ignore_index=True).dropna(subset=label)
-        unused = {label, *settings.get("data.ignored", "").split(", ")} - {"site"}
+        unused = {label, *settings.get("data.ignored", "").split(", "), "site"}
+        if with_site:
+            unused.remove("site")
         self.x = pd.get_dummies(rows.drop(columns=unused, errors="ignore")).to_numpy(float)
         self.is_number = "data.target.mean" in settings
         self.y = rows[label].to_numpy() if self.is_number else pd.factorize(rows[label])[0]
@@ -138,11 +140,16 @@ def table(source, work, seed, coppice):
     shutil.copyfile(source / "data.yaml", data / "data.yaml")
     report = demo(coppice, data, work / f"seed-{seed}.json", "--privacy", "--seed", seed)
     sites = site_scores(report)
-    peers = Peers(data, report["settings"], seed)
-    for name, tool in (("linear", peers.linear), ("LightGBM", peers.trees)):
-        pooled = peers.fit(tool)
-        sites[f"alone: {name}"] = [peers.score(peers.fit(tool, site), site) for site in sites.index]
-        sites[f"pooled: {name}"] = [peers.score(pooled, site) for site in sites.index]
+    # The site's name helps where sites differ, but trees can also overfit to it.
+    for with_site in (False, True):
+        peers = Peers(data, report["settings"], seed, with_site)
+        for name, tool in (("linear", peers.linear), ("LightGBM", peers.trees)):
+            pooled = peers.fit(tool)
+            column = f"pooled: {name}+site" if with_site else f"pooled: {name}"
+            sites[column] = [peers.score(pooled, site) for site in sites.index]
+            if not with_site:
+                sites[f"alone: {name}"] = [
+                    peers.score(peers.fit(tool, site), site) for site in sites.index]
     return sites, report
 
 
