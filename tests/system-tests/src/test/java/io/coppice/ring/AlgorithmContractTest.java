@@ -25,6 +25,7 @@ import io.coppice.run.draft.RunDraft;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
+import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.RecordPrivacy;
@@ -42,6 +43,7 @@ import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -168,6 +170,15 @@ class AlgorithmContractTest {
     assertThat(log.run().algorithm().outcome(log.run(), last(log)))
         .contains("age: 49.50\ndose: 4.50");
     assertThat(RunView.of(ring.kafka(), log.run()).finished()).isPresent();
+
+    try (RunFollower late =
+        new RunFollower(ring.kafka(), log.run(), FoldDetail.MODEL, new RunFollower.Listener() {})) {
+      while (!late.isCaughtUp()) {
+        late.poll(Duration.ofMillis(100));
+      }
+      assertThat(late.newestCheckpointRound()).as("its start").isZero();
+      assertThat(late.fold().model().parameters()).containsExactly(last(log).parameters());
+    }
   }
 
   @Test

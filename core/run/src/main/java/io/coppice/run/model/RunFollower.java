@@ -81,9 +81,17 @@ public final class RunFollower implements AutoCloseable {
   private long bytesRead;
   private long ledgerBytesRead;
 
-  /** Follows from the newest checkpoint. */
+  /**
+   * Follows from the newest checkpoint. A run that only sums is followed from its start, because
+   * its checkpoint is larger than all its aggregates.
+   */
   public RunFollower(Log log, RunDefinition run, FoldDetail detail, Listener listener) {
-    this(log, run, detail, Start.NEWEST_CHECKPOINT, listener);
+    this(
+        log,
+        run,
+        detail,
+        run.algorithm().trainsNetwork() ? Start.NEWEST_CHECKPOINT : Start.INITIAL_MODEL,
+        listener);
   }
 
   public RunFollower(
