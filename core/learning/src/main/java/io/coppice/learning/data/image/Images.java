@@ -252,8 +252,8 @@ public final class Images implements Samples {
   private static String resized(Size size) {
     return format(
         "The images become %d x %d, scaled and cropped. For another size, add --set"
-            + " \"data.pictures.size=[%d, %d]\" (height, width).",
-        size.width(), size.height(), size.height(), size.width());
+            + " \"data.pictures.size=[HEIGHT, WIDTH]\".",
+        size.width(), size.height());
   }
 
   @Override
