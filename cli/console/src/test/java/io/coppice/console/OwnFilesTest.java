@@ -88,7 +88,7 @@ class OwnFilesTest {
           model check TMP/none --reference     | --reference needs a directory, but TMP/none is not one.
           model check TMP/folder/outside.onnx  | TMP/folder/outside.onnx has its weights in ../weights, outside its folder; Coppice does not read there.
           model check TMP/folder/gone.onnx     | TMP/folder/gone.onnx has its weights in gone, which is missing; keep both files in one folder.
-          data check TMP/unlabelled.csv        | TMP/unlabelled.csv: Which column holds the classes? None has 2 to 20 different values. Choose with --label size
+          data check TMP/unlabelled.csv        | TMP/unlabelled.csv: Which column should the model predict? It may hold classes or numbers. Choose with --label size
           data check TMP/few.csv               | TMP/few.csv has only one sample or group in each class, so none is left for tests; add test data.
           data check TMP/ragged.csv            | TMP/ragged.csv:3 has 4 cells, but there are 3 columns. Put cells with a separator in quotes.
           data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs; it has age.

@@ -92,13 +92,16 @@ record ClassColumn(Optional<Column> column, String remark) {
                   + " --label COLUMN",
               few.getFirst().name()));
     }
+    Column likely =
+        few.stream().filter(column -> !Role.isBackground(column)).findFirst().orElse(last);
     return unknown(
-        "%s: Which column holds the classes? %s. Choose with --label %s",
+        "%s: Which column should the model predict? %s. Choose with --label %s",
         table.file(),
         few.isEmpty()
-            ? "None has 2 to " + MOST_CLASSES + " different values"
-            : "These have few values: " + shown(few, ClassColumn::described),
-        quoted(few.stream().filter(column -> !Role.isBackground(column)).findFirst().orElse(last)));
+            ? "It may hold classes or numbers"
+            : "Any with numbers will do, and these may hold classes: "
+                + shown(few, ClassColumn::described),
+        quoted(likely));
   }
 
   /** As {@link #of}, but by titles alone: no cell can change the result. */

@@ -233,8 +233,8 @@ class PeoplesTablesTest {
       quoteCharacter = '`',
       textBlock =
           """
-          train.csv: size,kind,ill/1.5,a,no/2.5,b,yes/3.5,a,yes                            ~ Which column holds the classes? These have few values: ill (no, yes), size (1.5, 2.5, 3.5), kind (a, b). Choose with --label ill
-          train.csv: ill,size/no,1.51/yes,2.73/no,9.81                                      ~ Which column holds the classes? These have few
+          train.csv: size,kind,ill/1.5,a,no/2.5,b,yes/3.5,a,yes                            ~ Which column should the model predict? Any with numbers will do, and these may hold classes: ill (no, yes), size (1.5, 2.5, 3.5), kind (a, b). Choose with --label ill
+          train.csv: ill,size/no,1.51/yes,2.73/no,9.81                                      ~ Which column should the model predict? Any with numbers
           train.csv: size,kind,ill/1.5,a,no/2.5,b,yes; test.csv: kind,size/a,1/b,2          ~ 'ill' is the label, because test.csv lacks it.
           train.csv: size,class,ill/1.5,a,no/2.5,b,yes; test.csv: class,size/a,1/b,2        ~ 'ill' is the label, because test.csv lacks it.
           one.csv: size/1.5/2.5; two.csv: size/3.5/4.5                                      ~ has only the column size;

@@ -131,7 +131,7 @@ class TablesTest {
     assertRefused("", file + " is empty; its first line must name the columns.");
     assertRefused("a,label\n", file + " has 0 rows and 2 columns;");
     assertRefused("label\n1\n", file + " has only the column label; to learn, it needs one");
-    assertRefused("a,b\n1,2\n", file + ": Which column holds the classes?");
+    assertRefused("a,b\n1,2\n", file + ": Which column should the model predict?");
     assertRefused("a,label\n1,2\n3,4\n5,6,7\n", file + ":4 has 3 cells, but there are 2 columns");
   }
 
