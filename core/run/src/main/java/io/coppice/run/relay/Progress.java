@@ -38,7 +38,7 @@ final class Progress {
                   Figures.bytes(bytes),
                   Figures.bytes(total),
                   Math.round(perSecond / 125),
-                  Figures.duration(Math.ceil((total - bytes) / perSecond))));
+                  Figures.clock(Math.ceil((total - bytes) / perSecond))));
     }
   }
 }
