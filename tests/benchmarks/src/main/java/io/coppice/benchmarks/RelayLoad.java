@@ -183,7 +183,8 @@ public final class RelayLoad {
       }
     } finally {
       threads.forEach(Thread::interrupt);
-      measured.forEach(Process::destroyForcibly);
+      // They must have ended before their directory is deleted.
+      measured.forEach(process -> process.destroyForcibly().onExit().join());
     }
   }
 
