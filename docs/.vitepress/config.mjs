@@ -100,8 +100,9 @@ const sidebar = Object.entries(navigation).map(([reader, pages]) => ({
 
 // Commands and tables need about the width that GitHub gives them.
 const wide = `
-  html:root { --vp-code-font-size: 0.82em }
-  #app .VPDoc .content-container { max-width: none }`
+  html:root { --vp-code-font-size: 0.82em; --vp-layout-max-width: 1600px }
+  #app .VPDoc .content-container { max-width: none }
+  @media (max-width: 1535px) { #app .VPDoc .aside { display: none } }`
 
 export default defineConfig({
   title: 'Coppice',
