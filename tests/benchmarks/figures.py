@@ -233,7 +233,7 @@ def costs(name, runs):
         "on all test data": spread(last[metric]),
         "sites": f"{final.agents.mean():.0f}",
         "rounds": f"{final.rounds.mean():.0f}",
-        "parameters": f"{last.activeParameters.mean():,.0f}",
+        "active parameters": f"{last.activeParameters.mean():,.0f}",
         "density": f"{last.density.mean():.2f}",
         "upload per agent": f"{(final.bytesUp / final.agents).mean() / 1e6:.1f} MB"}
 
