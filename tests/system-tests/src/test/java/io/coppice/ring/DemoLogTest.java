@@ -170,6 +170,13 @@ class DemoLogTest {
         .contains("Not proved: accuracy", "Write it down")
         .endsWith("Run " + run + " is verified.\n");
     assertThat(verified.exitCode()).isZero();
+    String seal = manifest.at("/ledger/digest").textValue();
+    assertThat(audit("verify", "--bundle", bundle, "--seal", seal).out())
+        .contains("It matches --seal");
+    CommandRun begun = audit("verify", "--bundle", bundle, "--to-round", "0", "--json");
+    String early = JSON.readTree(begun.out()).get("head").textValue();
+    assertThat(audit("verify", "--bundle", bundle, "--seal", early).out())
+        .contains("protects the run only up to there");
 
     Path copy = temporary.resolve("copy");
     assertThat(audit("export", run, "--bundle", bundle, "--out", copy).exitCode()).isZero();

@@ -248,11 +248,22 @@ final class AuditVerifyCommand extends Subcommand {
                     EventText.of(end)));
     if (!result.head().isEmpty()) {
       out.printf(
-          "Seal%s: %s%nWrite it down. Later, 'audit verify --seal' proves that this is still the"
-              + " same run.%n",
-          result.finished() ? "" : " of " + Figures.round(result.lastRound()), result.head());
+          "Seal%s: %s%n%s%n",
+          result.finished() ? "" : " of " + Figures.round(result.lastRound()),
+          result.head(),
+          adviceOn(result.head()));
     }
     print(out, AttributedStyle.GREEN, "Run " + run.id() + " is verified" + extent(result) + ".");
+  }
+
+  /** The verifier has found {@code --seal} in the ledger, but perhaps not at its end. */
+  private String adviceOn(String head) {
+    if (seal == null) {
+      return "Write it down. Later, 'audit verify --seal' proves that this is still the same run.";
+    }
+    return head.startsWith(seal.toLowerCase(Locale.ROOT))
+        ? "It matches --seal, so this is still the same run."
+        : "--seal matches an earlier entry, and protects the run only up to there. Write down the new seal.";
   }
 
   /** What nobody could have changed without the agents' keys, and what only the seal protects. */
