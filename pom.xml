@@ -87,7 +87,7 @@
     <tests.leave-out>slow</tests.leave-out>
     <!-- Java sends passwords to proxies only if the last one is set before the first HTTP client exists. -->
     <test.jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -Xmx3g -Djdk.http.auth.tunneling.disabledSchemes=</test.jvm.args>
-    <!-- Classes of system tests that run at once. The fast ones mostly wait; the slow ones keep two cores busy. -->
+    <!-- Classes of system tests that run at once. The fast ones mostly wait; three slow ones keep two cores busy. -->
     <test.classes>6</test.classes>
     <!-- Most tests are too short for Java's optimising compiler. Without it, the code cache would shrink to 48 MB. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
@@ -672,7 +672,7 @@
       <properties>
         <tests.run>slow</tests.run>
         <tests.leave-out/>
-        <test.classes>2</test.classes>
+        <test.classes>3</test.classes>
       </properties>
     </profile>
   </profiles>

@@ -63,6 +63,7 @@
               junit.jupiter.execution.parallel.config.strategy = fixed
               junit.jupiter.execution.parallel.config.fixed.parallelism = ${test.classes}
               junit.jupiter.execution.parallel.config.fixed.max-pool-size = ${test.classes}
+              junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
             </configurationParameters>
           </properties>
         </configuration>

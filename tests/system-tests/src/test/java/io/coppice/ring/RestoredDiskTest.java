@@ -23,11 +23,13 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The operator puts back an older copy of its directory, and follows docs/years.md. */
 @Tag("slow")
+@Order(1) // by far the longest class, so it must not start last
 class RestoredDiskTest extends CoalitionStory {
 
   private static final String OTHER_SEAL = " does not take part: the log went back";
