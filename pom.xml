@@ -34,8 +34,10 @@
     <module>pruning-service</module>
     <module>edge-agent</module>
     <module>core/audit</module>
+    <module>core/consent</module>
     <module>page</module>
     <module>keeper</module>
+    <module>partner</module>
     <module>cli/experiments</module>
     <module>tests/benchmarks</module>
     <module>cli/console</module>
@@ -158,6 +160,16 @@
       <dependency>
         <groupId>io.coppice</groupId>
         <artifactId>coppice-audit</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-consent</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-partner</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

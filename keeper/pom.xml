@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-audit</artifactId>
+      <artifactId>coppice-consent</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -36,7 +36,7 @@
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-keeper</artifactId>
+      <artifactId>coppice-partner</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.consent.Budget;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.LogKeys;
 import java.nio.ByteBuffer;

@@ -1,11 +1,12 @@
 package io.coppice.agent;
 
-import io.coppice.audit.Owner;
-import io.coppice.learning.data.table.Outline;
+import io.coppice.consent.Agreements;
+import io.coppice.consent.Budget;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -83,7 +84,7 @@ public final class AgentProgram extends Program {
   private boolean onlyNamedStatistics;
 
   /** Empty if the owner has named the definition, or even accepts open runs. */
-  private Optional<Outline> outline = Optional.empty();
+  private Optional<ExpectedSchema> outline = Optional.empty();
 
   private DeviceLink speed;
 
@@ -114,7 +115,7 @@ public final class AgentProgram extends Program {
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     own = data.read(slot.map(AgentSlot::number));
     if (privacy == Demand.required && given.definition().isEmpty()) {
-      outline = Optional.of(new Outline(own.train()));
+      outline = Optional.of(new ExpectedSchema(own.train()));
     }
   }
 
@@ -155,7 +156,7 @@ public final class AgentProgram extends Program {
     }
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
-    return Optional.of(new PrivacyDemand(new Owner(given, Agreements.to(known)), keepers));
+    return Optional.of(new PrivacyDemand(new ConsentPolicy(given, Agreements.to(known)), keepers));
   }
 
   @Override

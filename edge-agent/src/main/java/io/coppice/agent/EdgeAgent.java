@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.audit.Owner;
+import io.coppice.consent.ConsentPolicy;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
@@ -320,7 +320,7 @@ public final class EdgeAgent extends Supervised.Work {
     return log.find(Optional.of(runId)).map(other -> log.state(other).isOver()).orElse(true);
   }
 
-  private static void refuse(Owner.Objection objection) {
+  private static void refuse(ConsentPolicy.Objection objection) {
     throw new RefusedException(objection.reason(), objection.sentence());
   }
 

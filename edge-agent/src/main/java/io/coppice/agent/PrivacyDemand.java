@@ -1,7 +1,7 @@
 package io.coppice.agent;
 
-import io.coppice.audit.Owner;
-import io.coppice.learning.data.table.Outline;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -18,14 +18,14 @@ import java.util.Optional;
  *
  * @param keepers partners that must run a keeper, usually the agent's own
  */
-public record PrivacyDemand(Owner owner, List<String> keepers) {
+public record PrivacyDemand(ConsentPolicy owner, List<String> keepers) {
 
   /**
    * For an agent that cannot ask its owner.
    *
    * @throws RefusedException if the run does not read the data in the usual way
    */
-  static void checkReading(RunDefinition run, Outline usual) {
+  static void checkReading(RunDefinition run, ExpectedSchema usual) {
     List<String> differences =
         Statistics.isOf(run)
             ? usual.differencesOfStatistics(run.dataSpec())

@@ -14,7 +14,7 @@ import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.privacy.Unblinder;
 import io.coppice.schemas.KeeperKeys;
@@ -130,7 +130,7 @@ class MembershipAttackTest {
       right += (evidence > 0) == isIn ? 1 : 0;
       rightWithHalf += (evidenceWithHalf > 0) == isIn ? 1 : 0;
     }
-    double promised = RecordPrivacy.rightGuesses(RecordPrivacy.muSquared(8));
+    double promised = GaussianAccountant.rightGuesses(GaussianAccountant.muSquared(8));
     assertThat(promised).isCloseTo(0.7976, within(1e-4));
     assertThat((double) right / RUNS).isCloseTo(promised, within(LUCK));
     assertThat((double) rightWithHalf / RUNS).isGreaterThan(promised + LUCK);

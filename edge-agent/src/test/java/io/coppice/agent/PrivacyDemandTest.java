@@ -3,15 +3,15 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.audit.Owner;
+import io.coppice.consent.Agreements;
+import io.coppice.consent.ConsentPolicy;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.table.Outline;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.Signatures;
@@ -39,7 +39,8 @@ class PrivacyDemandTest {
 
   private static String refusal(
       TrainingRun run, Map<String, ByteBuffer> partners, String... keepers) {
-    return new PrivacyDemand(new Owner(Consent.ANY, Agreements.to(partners)), List.of(keepers))
+    return new PrivacyDemand(
+            new ConsentPolicy(Consent.ANY, Agreements.to(partners)), List.of(keepers))
         .refusal(run)
         .orElse("");
   }
@@ -53,9 +54,9 @@ class PrivacyDemandTest {
   @Test
   void anUnusualReadingNeedsTheDigest() {
     RunDefinition digits = RunDefinition.of(run, 0);
-    IntFunction<Outline> ofClass =
+    IntFunction<ExpectedSchema> ofClass =
         label ->
-            new Outline(
+            new ExpectedSchema(
                 Dataset.ofBytes(
                     new Dataset.Shape(1, 1, 1, 12),
                     new byte[9],
@@ -117,8 +118,10 @@ class PrivacyDemandTest {
     for (String other : List.of("west", "south")) { // another key; one partner has left
       Map<String, ByteBuffer> known = partners.known();
       known.put(other, Signatures.encode(Signatures.newKeyPair().getPublic()));
-      assertThat(new Owner(Consent.ANY, Agreements.to(known)).toRun(null, RunDefinition.of(run, 0)))
-          .map(Owner.Objection::reason)
+      assertThat(
+              new ConsentPolicy(Consent.ANY, Agreements.to(known))
+                  .toRun(null, RunDefinition.of(run, 0)))
+          .map(ConsentPolicy.Objection::reason)
           .contains(AbsenceReason.DECLINED);
     }
   }

@@ -1,8 +1,8 @@
 package io.coppice.keeper;
 
-import io.coppice.audit.Owner;
+import io.coppice.consent.Agreements;
+import io.coppice.consent.ConsentPolicy;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
@@ -59,7 +59,7 @@ public final class KeeperProgram extends Program {
     UserError.checkAtLeast("--quorum", quorum, Settings.LEAST_PARTNERS);
     Agreements agreed = Agreements.to(known, quorum == null ? known.size() : quorum);
     lock = lock();
-    identity = new KeeperIdentity(partner, key, new Owner(consent.read(), agreed), verify);
+    identity = new KeeperIdentity(partner, key, new ConsentPolicy(consent.read(), agreed), verify);
   }
 
   /** With two memories, two keepers could publish two sums of a round. */

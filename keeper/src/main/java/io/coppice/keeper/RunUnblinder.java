@@ -1,8 +1,8 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.LiveVerifier;
-import io.coppice.audit.Owner;
-import io.coppice.audit.Owner.Objection;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.ConsentPolicy.Objection;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
@@ -174,7 +174,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
               .or(
                   () ->
                       KeeperMemory.hasEnded(file)
-                          ? Optional.of(Owner.wentBack(run))
+                          ? Optional.of(ConsentPolicy.wentBack(run))
                           : Optional.empty());
       if (question.isPresent()) {
         return;

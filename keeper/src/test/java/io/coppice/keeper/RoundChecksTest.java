@@ -2,8 +2,8 @@ package io.coppice.keeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.consent.Agreements;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;

@@ -15,7 +15,7 @@ import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunFollower.Start;
-import io.coppice.run.view.Verdict;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAction;
@@ -43,7 +43,7 @@ final class CentralEvaluator extends RunWorker {
 
   private final Supplier<Dataset> source;
   private final Set<Integer> evaluated = new HashSet<>();
-  private final Patience patience;
+  private final EarlyStopping patience;
   private Evaluator evaluator;
   private Dataset test;
 
@@ -55,7 +55,7 @@ final class CentralEvaluator extends RunWorker {
       Supplier<Dataset> source) {
     super(log, run, metrics, historyReaders);
     this.source = source;
-    this.patience = new Patience(run);
+    this.patience = new EarlyStopping(run);
   }
 
   @Override
@@ -150,7 +150,7 @@ final class CentralEvaluator extends RunWorker {
     patience.take(event).ifPresent(this::finish);
     writer.commit();
     metrics.evaluated(run.id(), event);
-    LOG.info("run {} round {}: {}", run.id(), round, new Verdict(run, event));
+    LOG.info("run {} round {}: {}", run.id(), round, new MetricsSummary(run, event));
   }
 
   private void finish(String reason) {

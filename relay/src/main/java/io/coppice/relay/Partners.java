@@ -40,7 +40,7 @@ import java.util.stream.Stream;
 public record Partners(Path directory, String address, Path evaluatorKey) {
 
   /** End of the names of partners' agents. No partner's name ends like this. */
-  private static final String AGENT = "-agent";
+  private static final String AGENT = Voucher.agentOf("");
 
   /**
    * The name under which the operator's Python process logs in to evaluate models. No partner can
@@ -218,7 +218,7 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
   private static TrustedKey agent(String line) {
     try {
       TrustedKey agent = TrustedKeysFile.parse("", line);
-      if (agent.getAgentId().equals(agentOf(agent.getPartner()))
+      if (agent.getAgentId().equals(Voucher.agentOf(agent.getPartner()))
           && Voucher.isGenuine(agent, agent.getPublicKey())) {
         return agent;
       }
@@ -226,21 +226,6 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
       // Same answer as for another name, below.
     }
     throw Refusal.of(422, "This is not the line of a partner's agent.");
-  }
-
-  /** The name of a partner's agent. */
-  public static String agentOf(String partner) {
-    return partner + AGENT;
-  }
-
-  /** A partner's agent, which has the partner's own key. The partner vouches for it for a year. */
-  public static TrustedKey agentOf(String partner, KeyPair key) {
-    return Voucher.sign(
-        agentOf(partner),
-        Signatures.encode(key.getPublic()),
-        LocalDate.now(ZoneOffset.UTC).plusYears(1),
-        partner,
-        key.getPrivate());
   }
 
   private void write(Partner partner) throws IOException {

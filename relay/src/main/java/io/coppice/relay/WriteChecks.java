@@ -5,6 +5,7 @@ import io.coppice.relay.Partners.Partner;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.Place;
+import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Wire.Written;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentJoined;
@@ -168,7 +169,7 @@ final class WriteChecks {
 
   private static boolean isAgentOf(Partner partner, String agent, RunDefinition run) {
     return agent.equals(partner.name())
-        || agent.equals(Partners.agentOf(partner.name()))
+        || agent.equals(Voucher.agentOf(partner.name()))
         || (run.definition().getTrustedKeys() != null
             && run.definition().getTrustedKeys().stream()
                 .anyMatch(

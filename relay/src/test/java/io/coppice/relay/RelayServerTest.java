@@ -19,6 +19,7 @@ import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.Transport;
+import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Commits;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
@@ -128,7 +129,7 @@ class RelayServerTest {
   private static void redeem(Invitation invitation, Path keyFile) {
     KeyPair key = KeyFile.readOrCreate(keyFile);
     String partner = invitation.partner();
-    invitation.redeem(member(invitation, keyFile), Partners.agentOf(partner, key));
+    invitation.redeem(member(invitation, keyFile), Voucher.agentOf(partner, key));
   }
 
   private static Membership join(String partner) throws IOException {

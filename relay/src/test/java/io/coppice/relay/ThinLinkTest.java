@@ -12,6 +12,7 @@ import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.Transport;
+import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayTransport;
@@ -116,7 +117,7 @@ class ThinLinkTest {
     Membership member =
         new Membership(
             invitation.address(), name, key, invitation.certificate(), Optional.of(link.address()));
-    invitation.redeem(member, Partners.agentOf(name, KeyFile.create(key)));
+    invitation.redeem(member, Voucher.agentOf(name, KeyFile.create(key)));
     log = Log.of(member.cluster());
   }
 

@@ -1,11 +1,11 @@
 package io.coppice.console;
 
+import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.BootService;
-import io.coppice.console.join.OwnData;
-import io.coppice.console.join.PartnerHome;
-import io.coppice.console.join.Questions;
-import io.coppice.console.join.TakingPart;
+import io.coppice.partner.PartnerNode;
+import io.coppice.partner.Questions;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
@@ -80,7 +80,8 @@ final class JoinCommand extends Subcommand {
               .or(home::data)
               .orElseThrow(
                   () -> UserError.badInput("--data is missing: name your file or directory."));
-      OwnData data = UserError.reading("--data", () -> new OwnData(home, path, out::println));
+      LocalDataSource data =
+          UserError.reading("--data", () -> new LocalDataSource(home, path, out::println));
       home.remember(path);
       LogFile.open(home.file("coppice.log"));
       Log log;
@@ -91,7 +92,7 @@ final class JoinCommand extends Subcommand {
       questions.askFirst();
       if (!installsService) {
         try (StopSignal stop = new StopSignal();
-            TakingPart taking = new TakingPart(home, log, data, out)) {
+            PartnerNode taking = new PartnerNode(home, log, data, out)) {
           out.printf(
               "%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
           taking.run(questions, () -> home.connect(invitation, member), stop);
@@ -126,7 +127,7 @@ final class JoinCommand extends Subcommand {
       throw UserError.failed(running + ": stop it first, with Ctrl-C or --remove-service.");
     }
     out.println(running + ".");
-    home.lines(TakingPart.NEWS).forEach(out::println);
+    home.lines(PartnerNode.NEWS).forEach(out::println);
     Log log = Log.of(member.cluster());
     if (!new Questions(home, log, out).askAbout(log.runs())) {
       out.println("No question is open.");

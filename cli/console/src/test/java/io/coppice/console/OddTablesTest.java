@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
@@ -261,7 +261,7 @@ class OddTablesTest {
     Supplier<Optional<String>> fault =
         () ->
             Consent.scalingFault(
-                Anonymity.protect(run.fitToTrain(Datasets.open(directory, Split.TRAIN))),
+                RareValueSuppression.protect(run.fitToTrain(Datasets.open(directory, Split.TRAIN))),
                 run.definition());
     patients(i -> i == 7 ? 1e6 : 1);
     assertThat(fault.get()).isEmpty();

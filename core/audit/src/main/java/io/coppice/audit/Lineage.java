@@ -41,7 +41,7 @@ public final class Lineage {
   }
 
   /** Like {@link #fault}, but it reads no updates. So somebody else must check the weights. */
-  static Optional<String> faultOfLedger(Log log, RunDefinition run, RunDefinition earlier) {
+  public static Optional<String> faultOfLedger(Log log, RunDefinition run, RunDefinition earlier) {
     EarlierRound from = run.continuesFrom().orElseThrow();
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       checkRound(evidence, earlier, from);

@@ -4,7 +4,7 @@ import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.RoundClosed;
 import java.util.List;
@@ -25,7 +25,7 @@ final class NoiseCheck {
   /** Takes the aggregates of a round, none of which is void. */
   void add(RunDefinition run, RoundClosed closed, List<AggregateShard> shards) {
     int keepers = run.keepers().size();
-    double deviation = RecordPrivacy.deviation(run, closed.getRound()) * Math.sqrt(keepers);
+    double deviation = GaussianAccountant.deviation(run, closed.getRound()) * Math.sqrt(keepers);
     // Less what rounding can change: of each keeper's noise, and of an aggregate in bfloat16.
     double bound =
         0.99

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
@@ -42,7 +42,7 @@ class NoiseCheckTest {
           (float)
               (random.nextGaussian()
                   * Math.sqrt(honest)
-                  * RecordPrivacy.deviation(run, 0)
+                  * GaussianAccountant.deviation(run, 0)
                   * closed.getUnit()
                   / 5);
     }

@@ -1,8 +1,8 @@
 package io.coppice.run;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.RareValueSuppression;
 import java.util.Optional;
 import java.util.function.IntConsumer;
 import java.util.function.UnaryOperator;
@@ -51,13 +51,13 @@ public record AgentData(
   private Dataset toTrain(RunDefinition run, IntConsumer checkPeople) {
     Dataset fitted = run.fitToTrain(train);
     if (!run.isPrivate()) {
-      return Anonymity.withoutWildValues(fitted);
+      return RareValueSuppression.withoutWildValues(fitted);
     }
     Dataset chosen = privately.apply(fitted);
     if (run.hasDifferentialPrivacy()) {
       return chosen;
     }
-    checkPeople.accept(Anonymity.people(chosen));
-    return Anonymity.protect(chosen);
+    checkPeople.accept(RareValueSuppression.people(chosen));
+    return RareValueSuppression.protect(chosen);
   }
 }

@@ -4,8 +4,8 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.ImageFormat;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Target;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.ColumnKind;
@@ -89,7 +89,7 @@ public final class LogData {
               Optional.ofNullable(column.getRamps())
                   .map(
                       r ->
-                          new Ramps(
+                          new PiecewiseLinearEncoding(
                               r.getKnots(), r.getMeans(), r.getDeviation(), r.getMarksMissing())));
       case CATEGORY -> new Feature.Category(column.getName(), column.getValues());
     };

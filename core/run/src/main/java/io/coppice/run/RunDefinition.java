@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.checkArgument;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.Shards;
 import io.coppice.learning.nn.Architecture;
@@ -14,6 +15,7 @@ import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.learning.training.InitialPruner;
+import io.coppice.learning.training.SoloTrainer;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
@@ -496,6 +498,12 @@ public record RunDefinition(
    */
   public float[] initialParameters() {
     return algorithm().initialState(this);
+  }
+
+  /** Trains the run's network without pruning, and without the others. */
+  public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
+    return new SoloTrainer(
+        architecture(), loss(), Mask.full(layout()), initial, new float[initial.length], pause);
   }
 
   /** The definition's own cost model. */

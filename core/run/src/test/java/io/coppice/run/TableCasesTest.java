@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.nn.Shape;
@@ -47,7 +47,7 @@ class TableCasesTest {
 
     Dataset data =
         given.get("private").asBoolean()
-            ? Anonymity.protect(raw.fitPrivately(spec, shape))
+            ? RareValueSuppression.protect(raw.fitPrivately(spec, shape))
             : raw.fitToPredict(spec, shape);
 
     float[][] inputs = new float[data.size()][spec.inputs()];

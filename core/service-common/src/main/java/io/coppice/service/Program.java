@@ -28,7 +28,7 @@ public abstract class Program implements Callable<Integer> {
       names = "--http-port",
       order = 100,
       paramLabel = "PORT",
-      defaultValue = "" + Operations.USUAL_PORT)
+      defaultValue = "" + HealthServer.USUAL_PORT)
   private int httpPort;
 
   @Option(names = "--http-host", order = 101, paramLabel = "ADDRESS", defaultValue = "0.0.0.0")
@@ -56,7 +56,7 @@ public abstract class Program implements Callable<Integer> {
   public final Integer call() throws Exception {
     prepare(cluster);
     try (StopSignal stop = new StopSignal();
-        Operations operations = Operations.open(httpHost, httpPort)) {
+        HealthServer operations = HealthServer.open(httpHost, httpPort)) {
       Log log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
       try (Service service = start(log, operations.meters())) {
         operations.show(spec.name(), service::health);

@@ -9,10 +9,10 @@ import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.view.EventText;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
-import io.coppice.run.view.Verdict;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.MaskDecisionFigures;
@@ -306,7 +306,7 @@ final class LiveRun {
     List<Double> scores =
         view.rounds().stream()
             .flatMap(round -> round.verdict().stream())
-            .filter(Verdict::isJudged)
+            .filter(MetricsSummary::isJudged)
             .map(verdict -> Math.max(0, verdict.score()))
             .toList();
     int step = Math.max(1, (scores.size() + CURVE_POINTS - 1) / CURVE_POINTS);

@@ -6,11 +6,11 @@ import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
 import io.coppice.run.view.EventText;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TimeLeft;
-import io.coppice.run.view.Verdict;
 import io.coppice.schemas.RunStopped;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -53,7 +53,7 @@ public final class PlainDisplay implements RunDisplay {
       Optional<RoundProgress> round = view.round(r);
       if (round.isPresent() && round.get().verdict().isPresent()) {
         print(view, round.get());
-      } else if (view.newestVerdict().map(Verdict::round).orElse(-1) <= r) {
+      } else if (view.newestVerdict().map(MetricsSummary::round).orElse(-1) <= r) {
         break; // its evaluation or mask may still come
       }
       printedRound = r;

@@ -3,12 +3,12 @@ package io.coppice.benchmarks;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.Coalition;
-import io.coppice.relay.Partners;
 import io.coppice.relay.RelayProgram;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayClient;
@@ -233,7 +233,7 @@ public final class RelayLoad {
       if (agent == 0) { // waits until the relay listens, which redeeming does not
         new RelayClient(member).askAsStranger("GET", "/v1/challenge", new byte[0]);
       }
-      invitation.redeem(member, Partners.agentOf(partner, key));
+      invitation.redeem(member, Voucher.agentOf(partner, key));
       ways.add(member.cluster());
     }
     return ways;

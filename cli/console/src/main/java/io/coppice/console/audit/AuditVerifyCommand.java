@@ -19,7 +19,7 @@ import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.EventText;
-import io.coppice.run.view.Protection;
+import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
@@ -131,7 +131,7 @@ final class AuditVerifyCommand extends Subcommand {
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());
     } else if (result.holds() && faults.isEmpty()) {
-      print(result, run, Protection.of(run, source::runs), seconds);
+      print(result, run, PrivacyGuarantee.of(run, source::runs), seconds);
     } else {
       printFaults(result, faults);
     }
@@ -198,7 +198,7 @@ final class AuditVerifyCommand extends Subcommand {
   }
 
   private void print(
-      Verification result, RunDefinition run, Protection protection, double seconds) {
+      Verification result, RunDefinition run, PrivacyGuarantee protection, double seconds) {
     boolean pruned = run.firstRound() < 0 && result.rounds() > 0;
     out.printf(
         "%nRecomputed bit for bit: %s%s, %s, %s and %s. Compared: %s.%n",

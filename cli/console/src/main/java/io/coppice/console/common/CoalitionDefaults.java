@@ -1,5 +1,6 @@
 package io.coppice.console.common;
 
+import io.coppice.consent.Agreements;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.LogTensors;
@@ -7,7 +8,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;

@@ -1,8 +1,8 @@
 package io.coppice.console.common;
 
-import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;

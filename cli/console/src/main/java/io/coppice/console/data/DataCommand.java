@@ -5,7 +5,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.data.table.RunDoubts;
+import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.user.UserError;
@@ -53,7 +53,7 @@ public final class DataCommand {
           Dataset data = Datasets.open(path, Split.TRAIN, chosen);
           RunDefinition run = run();
           DataReport.printFit(
-              path, run.fit(data).noting(RunDoubts.unknownWords(data, run.dataSpec())), file, out);
+              path, run.fit(data).noting(SchemaSkew.unknownWords(data, run.dataSpec())), file, out);
         }
       } catch (DataFormatException e) {
         throw UserError.badInput(e, e.getMessage());

@@ -1,5 +1,6 @@
 package io.coppice.console.join;
 
+import io.coppice.consent.PartnerHome;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.util.ArrayList;

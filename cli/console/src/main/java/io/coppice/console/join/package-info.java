@@ -1,5 +1,2 @@
-/**
- * A partner's side of a coalition: its directory, its data and its owner's answers. It runs an
- * agent and a keeper in one process.
- */
+/** The terminal and the boot service of {@code coppice join}. */
 package io.coppice.console.join;

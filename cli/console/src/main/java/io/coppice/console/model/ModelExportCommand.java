@@ -1,6 +1,5 @@
 package io.coppice.console.model;
 
-import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.LoggedModel;
 import io.coppice.console.common.Subcommand;
@@ -8,13 +7,14 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.OnnxFile.Variant;
+import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.Shape;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -140,7 +140,7 @@ final class ModelExportCommand extends Subcommand {
         "On %s of %s: %s%s.",
         Figures.count(samples.size(), "sample"),
         data != null ? data : "the digits that come with Coppice",
-        new Answers(rounded, read).score(),
-        int8 ? "; before rounding, " + new Answers(model, read).score() : "");
+        new Predictions(rounded, read).score(),
+        int8 ? "; before rounding, " + new Predictions(model, read).score() : "");
   }
 }

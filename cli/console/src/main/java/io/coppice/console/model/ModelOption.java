@@ -1,9 +1,9 @@
 package io.coppice.console.model;
 
-import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.LoggedModel;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Optional;

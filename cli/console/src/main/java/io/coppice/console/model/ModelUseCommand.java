@@ -1,8 +1,8 @@
 package io.coppice.console.model;
 
-import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.join.ModelStore;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ModelStore;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.time.Instant;

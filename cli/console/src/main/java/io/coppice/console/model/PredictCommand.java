@@ -1,11 +1,11 @@
 package io.coppice.console.model;
 
-import io.coppice.console.card.ModelCard;
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.join.ModelStore;
 import io.coppice.console.predict.Prediction;
 import io.coppice.console.predict.VideoPrediction;
 import io.coppice.console.predict.VideoSource;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ModelStore;
 import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
 import java.io.IOException;

@@ -7,8 +7,8 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.table.NewRows;
 import io.coppice.learning.data.table.TableSamples;
-import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.TextTable;
@@ -34,7 +34,7 @@ public final class Prediction {
 
   private final DataSpec model;
   private final Dataset data;
-  private final Answers answers;
+  private final Predictions answers;
   private final Optional<NewRows> rows;
   private final BitSet answered = new BitSet();
 
@@ -52,7 +52,7 @@ public final class Prediction {
     Function<Path, Dataset> reader =
         file -> UserError.reading("--data", () -> Datasets.openToPredict(file, window, trainedOn));
     data = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
-    answers = UserError.reading("--data", () -> new Answers(CompactModel.of(trained), data));
+    answers = UserError.reading("--data", () -> new Predictions(CompactModel.of(trained), data));
     rows = TableSamples.of(data).map(table -> new NewRows(table, model));
     IntStream.range(0, data.size())
         .filter(i -> !isEmpty(i) && Arrays.stream(answers.values(i)).allMatch(Double::isFinite))
@@ -169,7 +169,7 @@ public final class Prediction {
 
   private void checkConfidence(int[] samples, double accuracy, String where, List<String> notes) {
     double confidence = answers.meanConfidence(samples);
-    if (Math.abs(confidence - accuracy) > Answers.tolerance(samples.length)) {
+    if (Math.abs(confidence - accuracy) > Predictions.tolerance(samples.length)) {
       notes.add(
           "Warning: The answers have a mean probability of %s, but the accuracy %s is %s. The model is too %s, or the data have drifted."
               .formatted(

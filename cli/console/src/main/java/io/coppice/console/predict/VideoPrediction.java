@@ -6,8 +6,8 @@ import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.export.Answers;
 import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.user.Figures;
@@ -136,7 +136,7 @@ public final class VideoPrediction implements AutoCloseable {
     byte[] rgb = frame.rgb();
     predictor.read(input.read(rgb));
     predictor.compute();
-    double[] values = Answers.values(predictor, 0, data.target());
+    double[] values = Predictions.values(predictor, 0, data.target());
     nanos[(int) (taken++ % nanos.length)] = System.nanoTime() - start;
     boolean hasOneColour = Arrays.equals(rgb, 3, rgb.length, rgb, 0, rgb.length - 3);
     int label = predictor.predicted(0);

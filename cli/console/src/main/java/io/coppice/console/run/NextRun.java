@@ -20,9 +20,9 @@ import io.coppice.run.model.InitialModel;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
-import io.coppice.run.view.Verdict;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
@@ -168,7 +168,8 @@ final class NextRun {
         i -> spec.target().isPresent() || spec.classes().contains(data.className(i));
     int[] known = IntStream.range(0, data.size()).filter(isKnown).toArray();
     double now = known.length == 0 ? 0 : score(data.subset(known)) * known.length / data.size();
-    Optional<Double> before = round.verdict().filter(Verdict::isJudged).map(Verdict::accuracy);
+    Optional<Double> before =
+        round.verdict().filter(MetricsSummary::isJudged).map(MetricsSummary::accuracy);
     out.printf(
         "Its %s is %s on %s (%s); in its run it was %s.%n",
         spec.target().isPresent() ? "R²" : "accuracy",

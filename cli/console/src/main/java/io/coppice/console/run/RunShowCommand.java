@@ -9,7 +9,7 @@ import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.TextTable;
-import io.coppice.run.view.Protection;
+import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;
@@ -33,7 +33,7 @@ final class RunShowCommand extends Subcommand {
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
       RunDefinition found = run.find(open.log());
-      print(found.definition(), Protection.of(found, open.log()::runs).promise());
+      print(found.definition(), PrivacyGuarantee.of(found, open.log()::runs).promise());
     }
   }
 

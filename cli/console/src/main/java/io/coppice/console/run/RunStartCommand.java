@@ -20,11 +20,11 @@ import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
-import io.coppice.run.view.Protection;
+import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Failures;
@@ -253,11 +253,11 @@ final class RunStartCommand extends Subcommand {
   }
 
   private void tellOfNoise(RunDefinition run, NextRun next) {
-    Protection.of(run, next == null ? List::of : next::runs).promise().forEach(out::println);
-    double cost = RecordPrivacy.muSquared(run.definition().getPrivacy().getEpsilon());
+    PrivacyGuarantee.of(run, next == null ? List::of : next::runs).promise().forEach(out::println);
+    double cost = GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon());
     out.printf(
         "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one.%n%n",
-        Figures.count((long) (RecordPrivacy.muSquared(8) / cost), "run"));
+        Figures.count((long) (GaussianAccountant.muSquared(8) / cost), "run"));
   }
 
   /** Some clusters allow only small records. */

@@ -7,11 +7,11 @@ import io.coppice.run.draft.SettingsText;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.TextTable;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.StatusLine;
-import io.coppice.run.view.Verdict;
 import io.coppice.schemas.RoundOpened;
 import java.io.PrintWriter;
 import java.time.Instant;
@@ -46,7 +46,7 @@ public record StatusText(PrintWriter out) {
   }
 
   /** The accuracy; where that is not what counts, another figure with its name. */
-  private static String score(Verdict verdict) {
+  private static String score(MetricsSummary verdict) {
     if (!verdict.isJudged()) {
       return "-";
     }

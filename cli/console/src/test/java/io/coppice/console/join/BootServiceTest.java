@@ -3,6 +3,7 @@ package io.coppice.console.join;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.consent.PartnerHome;
 import io.coppice.testing.Tools;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Files;

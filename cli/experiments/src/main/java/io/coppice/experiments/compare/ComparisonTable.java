@@ -6,9 +6,9 @@ import static io.coppice.run.user.Figures.duration;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
-import io.coppice.run.view.Verdict;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -61,14 +61,14 @@ final class ComparisonTable {
                 run.round(RunDefinition.INITIAL_PRUNING_ROUND).stream(), run.rounds().stream())
             .toList();
     for (RoundProgress round : rounds) {
-      scoreName = round.verdict().map(Verdict::scoreName).orElse(scoreName);
+      scoreName = round.verdict().map(MetricsSummary::scoreName).orElse(scoreName);
       estimated += round.round() < 0 ? 0 : round.estimatedSeconds();
       seconds += round.seconds();
       bytes += round.bytesUp() + round.bytesDown();
       standings.add(
           new Standing(
               round.round(),
-              round.verdict().map(Verdict::score).orElse(Double.NaN),
+              round.verdict().map(MetricsSummary::score).orElse(Double.NaN),
               round.mask().density(),
               round.mask().activeParameters(),
               estimated,

@@ -24,7 +24,7 @@ import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
-import io.coppice.run.view.Protection;
+import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import io.coppice.schemas.Failures;
@@ -143,7 +143,7 @@ public record Demo(
             : "The run is open: who reads the log can read every agent's update. --privacy hides"
                 + " them.");
     if (defined.hasDifferentialPrivacy()) {
-      Protection.of(defined, List::of).promise().forEach(out::println);
+      PrivacyGuarantee.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
     } else if (defined.isPrivate()) {
       int unused =

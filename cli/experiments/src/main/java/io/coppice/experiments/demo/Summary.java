@@ -11,10 +11,10 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.view.MaskSize;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
-import io.coppice.run.view.Verdict;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
@@ -98,12 +98,14 @@ record Summary(
   }
 
   void print(RunView view, PrintWriter out) {
-    Optional<Verdict> verdict = view.newestVerdict();
+    Optional<MetricsSummary> verdict = view.newestVerdict();
     out.printf(
         "%nAfter %s: %s.%n",
         count(view.lastClosedRound() + 1, "round"),
-        verdict.map(Verdict::toString).orElse("accuracy unknown"));
-    verdict.flatMap(Verdict::recall).ifPresent(recall -> out.printf("Recall: %s.%n", recall));
+        verdict.map(MetricsSummary::toString).orElse("accuracy unknown"));
+    verdict
+        .flatMap(MetricsSummary::recall)
+        .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));
     if (view.run().hasExactSums()) { // FedAvg would need far more rounds

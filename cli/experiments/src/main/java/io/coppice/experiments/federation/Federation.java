@@ -8,7 +8,8 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
-import io.coppice.audit.Owner;
+import io.coppice.consent.Agreements;
+import io.coppice.consent.ConsentPolicy;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
@@ -26,7 +27,6 @@ import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.Agreements;
 import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.Figures;
@@ -229,7 +229,8 @@ public final class Federation implements AutoCloseable {
                   new KeeperIdentity(
                       name,
                       key(directory, name).pair(),
-                      new Owner(Consent.TRIAL, Agreements.to(known, Settings.LEAST_PARTNERS)),
+                      new ConsentPolicy(
+                          Consent.TRIAL, Agreements.to(known, Settings.LEAST_PARTNERS)),
                       true),
                   created(directory.resolve("keepers").resolve(name)),
                   new SimpleMeterRegistry()));

@@ -1,10 +1,10 @@
 package io.coppice.experiments.federation;
 
 import io.coppice.agent.DeviceLink;
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.partition.PartitionFile;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
@@ -317,7 +317,7 @@ public final class LocalData {
     int fewest =
         agents.stream()
             .map(agent -> UserError.reading("--data", () -> run.fitToTrain(agent.train())))
-            .mapToInt(Anonymity::people)
+            .mapToInt(RareValueSuppression::people)
             .min()
             .orElseThrow();
     if (fewest < Consent.LEAST_SAMPLES) {

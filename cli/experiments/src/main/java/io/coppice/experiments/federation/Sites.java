@@ -1,8 +1,8 @@
 package io.coppice.experiments.federation;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.run.Choice;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.settings.Consent;
@@ -31,7 +31,7 @@ record Sites(Map<String, int[]> samples) {
 
   /** With equal weights, two odd rows would count as much as a whole hospital. */
   Optional<Choice> weights(RunDraft draft) {
-    List<String> tiny = below(Anonymity.LEAST_COUNTED);
+    List<String> tiny = below(RareValueSuppression.LEAST_COUNTED);
     return tiny.isEmpty() || agents().isEmpty() || draft.isPrivate()
         ? Optional.empty()
         : Optional.of(

@@ -241,11 +241,11 @@ public record DataSpec(
     return withRamps(
         n ->
             n.ramps().isEmpty() && n.isScaled()
-                ? Ramps.around(n.mean(), n.deviation())
+                ? PiecewiseLinearEncoding.around(n.mean(), n.deviation())
                 : n.ramps());
   }
 
-  private DataSpec withRamps(Function<Feature.Number, Optional<Ramps>> ramps) {
+  private DataSpec withRamps(Function<Feature.Number, Optional<PiecewiseLinearEncoding>> ramps) {
     List<Feature> changed =
         columns.stream()
             .map(c -> c instanceof Feature.Number number ? number.with(ramps.apply(number)) : c)

@@ -310,7 +310,7 @@ public final class Dataset {
   public long[] sources() {
     long[] sources = LongStream.range(0, size()).toArray();
     int[][] records = records();
-    if (records.length >= Anonymity.LEAST_PEOPLE) {
+    if (records.length >= RareValueSuppression.LEAST_PEOPLE) {
       for (int[] samples : records) {
         Arrays.stream(samples).forEach(sample -> sources[sample] = samples[0]);
       }
@@ -480,7 +480,7 @@ public final class Dataset {
     Dataset own =
         with(samples, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
             .labelled();
-    Set<String> rare = Anonymity.rareClasses(own, own::person);
+    Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
     own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT);
   }
 
@@ -614,7 +614,7 @@ public final class Dataset {
 
   Set<String> rareClasses() {
     long[] sources = sources();
-    return Anonymity.rareClasses(this, i -> sources[i]);
+    return RareValueSuppression.rareClasses(this, i -> sources[i]);
   }
 
   /**
@@ -625,7 +625,7 @@ public final class Dataset {
     Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::position));
     counts.keySet().removeAll(rareClasses());
     List<String> names = classes.stream().map(Notation::composed).toList();
-    names.forEach(name -> counts.putIfAbsent(name, (long) Anonymity.LEAST_PEOPLE));
+    names.forEach(name -> counts.putIfAbsent(name, (long) RareValueSuppression.LEAST_PEOPLE));
     double total = counts.values().stream().mapToLong(Long::longValue).sum();
     return names.stream().map(name -> Moments.rounded(counts.get(name) / total, 3)).toList();
   }

@@ -58,7 +58,11 @@ public sealed interface Feature {
    * @param fill what a missing value counts as; empty for the mean of each input
    */
   record Number(
-      String name, double mean, double deviation, OptionalDouble fill, Optional<Ramps> ramps)
+      String name,
+      double mean,
+      double deviation,
+      OptionalDouble fill,
+      Optional<PiecewiseLinearEncoding> ramps)
       implements Feature {
 
     /**
@@ -88,13 +92,13 @@ public sealed interface Feature {
         @JsonProperty("mean") double mean,
         @JsonProperty("deviation") Double deviation,
         @JsonProperty("fill") OptionalDouble fill,
-        @JsonProperty("ramps") Ramps ramps) {
+        @JsonProperty("ramps") PiecewiseLinearEncoding ramps) {
       return new Number(
           name, mean, deviation == null ? 1 : deviation, fill, Optional.ofNullable(ramps));
     }
 
     /** The same column with other ramps, or as one input. */
-    public Number with(Optional<Ramps> other) {
+    public Number with(Optional<PiecewiseLinearEncoding> other) {
       return new Number(name, mean, deviation, fill, other);
     }
 
@@ -125,7 +129,7 @@ public sealed interface Feature {
       List<Input> inputs =
           new ArrayList<>(
               ramps
-                  .map(Ramps::encoding)
+                  .map(PiecewiseLinearEncoding::encoding)
                   .orElse(List.of(new Input(-most, most, (float) mean, (float) deviation, 0, 0))));
       int filled = fill.isEmpty() ? 0 : ramps.map(own -> own.means().size()).orElse(1);
       inputs

@@ -21,7 +21,7 @@ public record Proposal(DataSpec spec, List<String> notes) {
     Labels.noteCombined(classes, notes);
     List<String> rare = List.copyOf(data.labelled().rareClasses());
     notes.addIf(
-        !rare.isEmpty() && data.size() >= Anonymity.LEAST_COUNTED,
+        !rare.isEmpty() && data.size() >= RareValueSuppression.LEAST_COUNTED,
         "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
         DataSpec.listed(rare));
     return data.samples().propose(data, classes, notes);
@@ -32,7 +32,7 @@ public record Proposal(DataSpec spec, List<String> notes) {
     Dataset known = data.labelled();
     double[] numbers = new double[known.size()];
     Arrays.setAll(numbers, i -> Double.parseDouble(known.className(i)));
-    boolean isTrial = numbers.length < Anonymity.LEAST_COUNTED;
+    boolean isTrial = numbers.length < RareValueSuppression.LEAST_COUNTED;
     return spec.predicting(
         Moments.target(isTrial ? numbers : Moments.withoutWild(numbers, known.sources())));
   }

@@ -109,7 +109,7 @@ public interface Samples {
 
   /** How a run should scale these values. Measurements get mean 0 and deviation 1. */
   default PixelScaling usualScaling(Dataset data) {
-    return Moments.of(Anonymity.withoutWildValues(data, Bounds::widened));
+    return Moments.of(RareValueSuppression.withoutWildValues(data, Bounds::widened));
   }
 
   /**
@@ -228,7 +228,7 @@ public interface Samples {
   }
 
   /** Values that are rounded at some positions in a sample. */
-  record Rounded(Samples source, Map<Integer, Levels> levels) implements Derived {
+  record Rounded(Samples source, Map<Integer, Microaggregation> levels) implements Derived {
     @Override
     public void copy(int sample, float[] target, int offset) {
       source.copy(sample, target, offset);

@@ -4,8 +4,8 @@ import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.Axis;
-import io.coppice.learning.nn.Curve;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
@@ -121,7 +121,7 @@ record ChainBuilder(
           new SampleNormLayer(
               in, out, tensor(own.name(), Role.WEIGHT), own.groups(), own.epsilon());
       case LayerSpec.Scaling own -> new ScalingLayer(own, in, out);
-      case LayerSpec.Activation own when own.curve() == Curve.CLIP ->
+      case LayerSpec.Activation own when own.curve() == ActivationFunction.CLIP ->
           new ClipLayer(kernels, in, out, (float) own.a(), (float) own.b());
       case LayerSpec.Activation own -> new ActivationLayer(own, in, out);
       case LayerSpec.Relu _ -> new ClipLayer(kernels, in, out, 0, Float.POSITIVE_INFINITY);

@@ -8,8 +8,8 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.Axis;
-import io.coppice.learning.nn.Curve;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
@@ -219,7 +219,7 @@ public final class CFile {
       }
       case LayerSpec.Scaling s -> scale(out, s.factors()::get, s.shifts()::get);
       case LayerSpec.Relu _ -> call("cp_rectify", values, out.size(), 1, 0, MOST);
-      case LayerSpec.Activation(Curve curve, double a, double b) -> {
+      case LayerSpec.Activation(ActivationFunction curve, double a, double b) -> {
         switch (curve) {
           case LINE -> scale(out, _ -> a, _ -> b);
           case CLIP -> call("cp_rectify", values, out.size(), 1, bound(a), bound(b));

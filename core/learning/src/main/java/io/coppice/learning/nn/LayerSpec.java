@@ -342,10 +342,10 @@ public sealed interface LayerSpec {
    * @param a the function's first parameter; 0 if it has none
    * @param b the function's second parameter; 0 if it has none
    */
-  record Activation(Curve curve, double a, double b) implements LayerSpec {
+  record Activation(ActivationFunction curve, double a, double b) implements LayerSpec {
 
     /** A function without parameters. */
-    public Activation(Curve curve) {
+    public Activation(ActivationFunction curve) {
       this(curve, 0, 0);
     }
   }

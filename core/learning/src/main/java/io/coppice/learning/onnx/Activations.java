@@ -2,7 +2,7 @@ package io.coppice.learning.onnx;
 
 import static io.coppice.learning.Preconditions.checkArgument;
 
-import io.coppice.learning.nn.Curve;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.LayerSpec;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -22,14 +22,14 @@ final class Activations {
       Map.ofEntries(
           Map.entry("Relu", Activations::relu),
           Map.entry("Clip", Activations::clip),
-          Map.entry("LeakyRelu", parametric(Curve.LEAKY_RELU, "alpha", 0.01)),
-          Map.entry("Elu", parametric(Curve.ELU, "alpha", 1)),
+          Map.entry("LeakyRelu", parametric(ActivationFunction.LEAKY_RELU, "alpha", 0.01)),
+          Map.entry("Elu", parametric(ActivationFunction.ELU, "alpha", 1)),
           Map.entry("HardSigmoid", Activations::hardSigmoid),
-          Map.entry("HardSwish", plain(Curve.HARD_SWISH)),
-          Map.entry("Sigmoid", plain(Curve.SIGMOID)),
-          Map.entry("Tanh", plain(Curve.TANH)),
+          Map.entry("HardSwish", plain(ActivationFunction.HARD_SWISH)),
+          Map.entry("Sigmoid", plain(ActivationFunction.SIGMOID)),
+          Map.entry("Tanh", plain(ActivationFunction.TANH)),
           Map.entry("Gelu", Activations::gelu),
-          Map.entry("Erf", part(Curve::erf)),
+          Map.entry("Erf", part(ActivationFunction::erf)),
           Map.entry("Exp", part(Math::exp)),
           Map.entry("Neg", part(x -> -x)),
           Map.entry("Sub", combined((a, b) -> a - b)),
@@ -41,12 +41,13 @@ final class Activations {
 
   private Activations() {}
 
-  private static GraphReader.Operator plain(Curve curve) {
+  private static GraphReader.Operator plain(ActivationFunction curve) {
     return (reader, node, attributes) ->
         activation(reader.value(node, 0), new LayerSpec.Activation(curve));
   }
 
-  private static GraphReader.Operator parametric(Curve curve, String parameter, double usual) {
+  private static GraphReader.Operator parametric(
+      ActivationFunction curve, String parameter, double usual) {
     return (reader, node, attributes) ->
         activation(
             reader.value(node, 0),
@@ -73,22 +74,25 @@ final class Activations {
     if (least == 0 && most >= Float.MAX_VALUE) {
       return relu(reader, node, attributes);
     }
-    return activation(reader.value(node, 0), new LayerSpec.Activation(Curve.CLIP, least, most));
+    return activation(
+        reader.value(node, 0), new LayerSpec.Activation(ActivationFunction.CLIP, least, most));
   }
 
   private static Value hardSigmoid(GraphReader reader, Node node, Attributes attributes) {
     return activation(
         reader.value(node, 0),
         new LayerSpec.Activation(
-            Curve.HARD_SIGMOID, attributes.real("alpha", 0.2), attributes.real("beta", 0.5)));
+            ActivationFunction.HARD_SIGMOID,
+            attributes.real("alpha", 0.2),
+            attributes.real("beta", 0.5)));
   }
 
   private static Value gelu(GraphReader reader, Node node, Attributes attributes) {
     String approximation = attributes.text("approximate", "none");
-    Curve curve =
+    ActivationFunction curve =
         switch (approximation) {
-          case "none" -> Curve.GELU;
-          case "tanh" -> Curve.GELU_TANH;
+          case "none" -> ActivationFunction.GELU;
+          case "tanh" -> ActivationFunction.GELU_TANH;
           default ->
               throw attributes.refused("approximate", approximation, "It must be none or tanh.");
         };

@@ -99,7 +99,7 @@ final class Folding {
     long[] attribute = attributes.integers("axes");
     List<Long> axes = attribute != null ? boxed(attribute) : inputs.get(1).integers();
     List<Integer> shape = new ArrayList<>(inputs.getFirst().shape());
-    Moves.placed(axes, shape.size() + axes.size()).forEach(axis -> shape.add(axis, 1));
+    ShapeOperators.placed(axes, shape.size() + axes.size()).forEach(axis -> shape.add(axis, 1));
     return inputs.getFirst().reshaped(shape);
   }
 

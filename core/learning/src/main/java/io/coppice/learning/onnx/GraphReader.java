@@ -4,7 +4,7 @@ import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.learning.nn.Curve;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.KaimingUniform;
 import io.coppice.learning.nn.LayerSpec;
 import java.util.ArrayList;
@@ -57,7 +57,7 @@ final class GraphReader {
           Map.entry("LogSoftmax", GraphReader::softmax));
 
   private static final Map<String, Operator> OPERATORS =
-      Stream.of(LAYERS, Activations.OPERATORS, Moves.OPERATORS)
+      Stream.of(LAYERS, Activations.OPERATORS, ShapeOperators.OPERATORS)
           .flatMap(table -> table.entrySet().stream())
           .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
 
@@ -487,7 +487,8 @@ final class GraphReader {
   private Value reduceMean(Node node, Attributes attributes) {
     Value x = value(node, 0);
     int rank = x.shape().size() + 1;
-    List<Integer> axes = Moves.placed(Moves.givenAxes(this, node, attributes), rank);
+    List<Integer> axes =
+        ShapeOperators.placed(ShapeOperators.givenAxes(this, node, attributes), rank);
     attributes.ignore("noop_with_empty_axes");
     checkArgument(
         rank >= 3 && axes.equals(IntStream.range(2, rank).boxed().toList()),
@@ -567,8 +568,9 @@ final class GraphReader {
     Value second = parts.getLast();
     boolean found =
         parts.size() == 2
-            && new LayerSpec.Activation(Curve.SIGMOID).equals(second.layer())
-            && new LayerSpec.Activation(Curve.LINE, -1, 1).equals(parts.getFirst().layer())
+            && new LayerSpec.Activation(ActivationFunction.SIGMOID).equals(second.layer())
+            && new LayerSpec.Activation(ActivationFunction.LINE, -1, 1)
+                .equals(parts.getFirst().layer())
             && parts.getFirst().parent() == second
             && second.maps().size() == 1;
     return found

@@ -1,6 +1,6 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.learning.nn.Curve;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerSpec.Activation;
 import java.util.List;
@@ -16,17 +16,17 @@ import java.util.stream.IntStream;
 final class KnownCurves {
 
   /** Every value as it is. */
-  static final Activation NOTHING = new Activation(Curve.LINE, 1, 0);
+  static final Activation NOTHING = new Activation(ActivationFunction.LINE, 1, 0);
 
   private static final List<Activation> KNOWN =
       List.of(
-          new Activation(Curve.SILU),
-          new Activation(Curve.GELU),
-          new Activation(Curve.GELU_TANH),
-          new Activation(Curve.HARD_SWISH),
-          new Activation(Curve.HARD_SIGMOID, 1.0 / 6, 0.5),
-          new Activation(Curve.SIGMOID),
-          new Activation(Curve.CLIP, 0, 6));
+          new Activation(ActivationFunction.SILU),
+          new Activation(ActivationFunction.GELU),
+          new Activation(ActivationFunction.GELU_TANH),
+          new Activation(ActivationFunction.HARD_SWISH),
+          new Activation(ActivationFunction.HARD_SIGMOID, 1.0 / 6, 0.5),
+          new Activation(ActivationFunction.SIGMOID),
+          new Activation(ActivationFunction.CLIP, 0, 6));
 
   /** Constants are float32 in a file, and our error function is good to 1.5e-7. */
   private static final double TOLERANCE = 2e-6;
@@ -49,7 +49,7 @@ final class KnownCurves {
       return Optional.of(NOTHING);
     }
     if (isSame(function, x -> slope * x + constant)) {
-      return Optional.of(new Activation(Curve.LINE, slope, constant));
+      return Optional.of(new Activation(ActivationFunction.LINE, slope, constant));
     }
     return KNOWN.stream()
         .filter(known -> isSame(function, x -> known.curve().value(x, known.a(), known.b())))

@@ -7,8 +7,8 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.Architecture;
-import io.coppice.learning.nn.Curve;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Loss;
@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
 /** A classifier from an ONNX file, as layers. */
 public final class OnnxNetwork {
 
-  private static final LayerSpec SIGMOID = new LayerSpec.Activation(Curve.SIGMOID);
+  private static final LayerSpec SIGMOID = new LayerSpec.Activation(ActivationFunction.SIGMOID);
 
   private static final int MANY_CONVOLUTIONS = 6;
 

@@ -48,7 +48,8 @@ final class Scalings {
       return x.then(scaling);
     }
     if (x.shape().size() == 3 && isAlong(2, constant, x)) {
-      return Moves.transposed(Moves.transposed(x, CHANNELS_FIRST).then(scaling), CHANNELS_LAST);
+      return ShapeOperators.transposed(
+          ShapeOperators.transposed(x, CHANNELS_FIRST).then(scaling), CHANNELS_LAST);
     }
     throw illegal(
         "constants of shape %s are not one for each channel of %s", constant.shape(), x.shape());

@@ -1,11 +1,11 @@
 package io.coppice.learning.statistics;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.data.table.TableSamples;
 import io.coppice.learning.data.table.ValueGroup;
@@ -128,7 +128,8 @@ public record StatisticsQuery(DataSpec spec) {
     if (totals.size() == 1) {
       double share = (double) rows / totals.getFirst()[rowsAt()];
       // With true counts, the difference to round 2 would show those of single agents.
-      return WordSketch.of(WordSketch.candidates(words, share), _ -> Anonymity.LEAST_PEOPLE);
+      return WordSketch.of(
+          WordSketch.candidates(words, share), _ -> RareValueSuppression.LEAST_PEOPLE);
     }
     Set<String> named = new HashSet<>(WordSketch.read(sketchIn(totals.get(1), column)).keySet());
     named.add("");

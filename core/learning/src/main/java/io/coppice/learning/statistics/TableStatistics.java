@@ -1,14 +1,14 @@
 package io.coppice.learning.statistics;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.Proposal;
-import io.coppice.learning.data.Ramps;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Target;
 import java.util.ArrayList;
 import java.util.List;
@@ -131,7 +131,7 @@ public record TableStatistics(
               numbers.moments().mean(),
               numbers.moments().deviation(),
               OptionalDouble.empty(),
-              Ramps.of(numbers.counts(), numbers.missing(), columns));
+              PiecewiseLinearEncoding.of(numbers.counts(), numbers.missing(), columns));
     };
   }
 
@@ -140,7 +140,8 @@ public record TableStatistics(
     Map<String, Long> counts = new TreeMap<>(Labels.BY_NUMBER_OR_NAME);
     counts.putAll(found.counts());
     List<String> rare = asked.classes().stream().filter(name -> !counts.containsKey(name)).toList();
-    long each = Math.max(Anonymity.LEAST_PEOPLE, found.other() / Math.max(1, rare.size()));
+    long each =
+        Math.max(RareValueSuppression.LEAST_PEOPLE, found.other() / Math.max(1, rare.size()));
     rare.forEach(name -> counts.put(name, each));
     notes.addIf(
         !rare.isEmpty(),

@@ -9,9 +9,9 @@ import io.coppice.learning.kernels.GradientTarget;
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Axis;
-import io.coppice.learning.nn.Curve;
 import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.KaimingUniform;
 import io.coppice.learning.nn.LayerSpec;
@@ -149,7 +149,7 @@ class NetworkTest {
       @ForAll @IntRange(min = 1, max = 18) int width,
       @ForAll @IntRange(min = 1, max = 2) int batch,
       @ForAll long seed) {
-    LayerSpec clip = new LayerSpec.Activation(Curve.CLIP, -1, 3);
+    LayerSpec clip = new LayerSpec.Activation(ActivationFunction.CLIP, -1, 3);
     LayerStack stack =
         new LayerStack(
             new Shape(3, height, width),
@@ -194,13 +194,13 @@ class NetworkTest {
             List.of(
                 new LayerSpec.Transpose(2, 0, 1),
                 convolution("c", 5, 2, 1, 1, true),
-                new LayerSpec.Activation(Curve.GELU),
+                new LayerSpec.Activation(ActivationFunction.GELU),
                 new LayerSpec.LayerNorm("n", 0.01),
                 new LayerSpec.AveragePool(
                     new Axis(2, 2, 1, 0, 1), new Axis(3, 1, 0, 1, 1), countPadding),
                 new LayerSpec.Pad(0, 1, 2, 0),
                 new LayerSpec.MaxPool(new Axis(2, 1, 0, 0, 2), new Axis(2, 2, 0)),
-                new LayerSpec.Activation(Curve.TANH),
+                new LayerSpec.Activation(ActivationFunction.TANH),
                 new LayerSpec.Flatten(),
                 new LayerSpec.Linear("l", 12, false, KaimingUniform.DEFAULT),
                 new LayerSpec.LayerNorm("m", 0.01),
@@ -222,7 +222,7 @@ class NetworkTest {
       @ForAll @IntRange(min = 1, max = 2) int stride,
       @ForAll long seed) {
     LayerSpec.GlobalAveragePool pool = new LayerSpec.GlobalAveragePool();
-    LayerSpec.Activation sigmoid = new LayerSpec.Activation(Curve.SIGMOID);
+    LayerSpec.Activation sigmoid = new LayerSpec.Activation(ActivationFunction.SIGMOID);
     LayerStack stack =
         new LayerStack(
             new Shape(2, height, width),

@@ -8,13 +8,13 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Axis;
-import io.coppice.learning.nn.Curve;
 import io.coppice.learning.nn.KaimingUniform;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
@@ -90,14 +90,14 @@ class CFileTest {
             new LayerSpec.Scaling(List.of(2f, 1f, -1f), List.of(0f, 0.5f, 1f)),
             new LayerSpec.Pad(1, 0, 2, 1),
             new LayerSpec.Convolution("a", 5, uneven, dilated, false, true, KaimingUniform.DEFAULT),
-            new LayerSpec.Activation(Curve.LEAKY_RELU, 0.2, 0),
+            new LayerSpec.Activation(ActivationFunction.LEAKY_RELU, 0.2, 0),
             new LayerSpec.MaxPool(new Axis(2, 1, 1), dilated),
             new LayerSpec.DepthwiseConvolution("b", dilated, uneven, true, KaimingUniform.DEFAULT),
-            new LayerSpec.Activation(Curve.CLIP, -0.5, 2),
+            new LayerSpec.Activation(ActivationFunction.CLIP, -0.5, 2),
             new LayerSpec.AveragePool(uneven, new Axis(2, 1, 1), true),
-            new LayerSpec.Activation(Curve.CLIP, -0.4, Double.POSITIVE_INFINITY),
+            new LayerSpec.Activation(ActivationFunction.CLIP, -0.4, Double.POSITIVE_INFINITY),
             new LayerSpec.AveragePool(new Axis(2, 1, 1), uneven, false),
-            new LayerSpec.Activation(Curve.LINE, 3, -1),
+            new LayerSpec.Activation(ActivationFunction.LINE, 3, -1),
             new LayerSpec.Transpose(1, 2, 0),
             new LayerSpec.Flatten(),
             new LayerSpec.Linear("c", 1, KaimingUniform.DEFAULT),
@@ -153,7 +153,8 @@ class CFileTest {
 
   @Test
   void computesRamps() throws Exception {
-    Ramps ramps = new Ramps(List.of(20.0, 40.0, 80.0), List.of(0.75, 0.25), 0.5, true);
+    PiecewiseLinearEncoding ramps =
+        new PiecewiseLinearEncoding(List.of(20.0, 40.0, 80.0), List.of(0.75, 0.25), 0.5, true);
     List<Feature> columns =
         List.of(
             new Feature.Number("age", 50, 10, OptionalDouble.empty(), Optional.of(ramps)),
@@ -175,7 +176,8 @@ class CFileTest {
         TestModels.of(new Architecture("resnet18", 1, 8, 8, 2), 1),
         "Network resnet18 has Residual blocks");
     assertRefused(model(four, new LayerSpec.LayerNorm("norm1", 1e-5)), "has LayerNorm (norm1)");
-    assertRefused(model(four, new LayerSpec.Activation(Curve.GELU)), "has the activation GELU");
+    assertRefused(
+        model(four, new LayerSpec.Activation(ActivationFunction.GELU)), "has the activation GELU");
   }
 
   @ParameterizedTest

@@ -13,8 +13,8 @@ import ai.onnxruntime.TensorInfo;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.PixelScaling;
-import io.coppice.learning.data.Ramps;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -293,7 +293,9 @@ class OnnxFileTest {
     columns.add(new Feature.Number("size", 1.3, 0.7, OptionalDouble.of(1)));
     columns.add(new Feature.Number("age", 50.1, 9.9, OptionalDouble.empty()));
     if (hasRamps) {
-      Ramps ramps = new Ramps(List.of(0.5, 2.0, 45.0, 55.0), List.of(0.8, 0.5, 0.1), 0.7, true);
+      PiecewiseLinearEncoding ramps =
+          new PiecewiseLinearEncoding(
+              List.of(0.5, 2.0, 45.0, 55.0), List.of(0.8, 0.5, 0.1), 0.7, true);
       columns.replaceAll(column -> ((Feature.Number) column).with(Optional.of(ramps)));
     }
     if (hasWords) {

@@ -9,7 +9,7 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.data.table.Outline;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.ValueGroup;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -277,7 +277,7 @@ class StatisticsQueryTest {
     Dataset second =
         table("x,date_of_death,label", 100, i -> i + ".5,2020-01-1" + i % 9 + "," + i % 2);
     DataSpec asked = StatisticsQuery.of(first, first.spec()).spec();
-    Outline outline = new Outline(second);
+    ExpectedSchema outline = new ExpectedSchema(second);
     outline.checkTitlesOfStatistics(asked);
     DataSpec misspelt = asking(new Feature.Number("xx", 0, 1, OptionalDouble.empty()));
     assertThatThrownBy(() -> outline.checkTitlesOfStatistics(misspelt))

@@ -3,11 +3,11 @@ package io.coppice.run.draft;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
@@ -218,10 +218,10 @@ public final class DataDefaults {
               + " ones.",
           option, data.size(), LEAST_PUBLISHED);
     }
-    if (data.records().length < Anonymity.LEAST_PEOPLE) {
+    if (data.records().length < RareValueSuppression.LEAST_PEOPLE) {
       throw UserError.badInput(
           "%s has samples of %d people; with fewer than %d, the means in a definition could reveal single ones.",
-          option, data.records().length, Anonymity.LEAST_PEOPLE);
+          option, data.records().length, RareValueSuppression.LEAST_PEOPLE);
     }
   }
 

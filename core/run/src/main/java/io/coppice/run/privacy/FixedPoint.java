@@ -80,7 +80,7 @@ public record FixedPoint(double unit, int bytesPerValue) {
     double range = run.definition().getPrivacy().getRange();
     double largest =
         run.hasDifferentialPrivacy()
-            ? range * Math.max(agents(run), EXACT_SHARES) + RecordPrivacy.room(run)
+            ? range * Math.max(agents(run), EXACT_SHARES) + GaussianAccountant.room(run)
             : range * agents(run);
     return unitFor(largest, Integer.BYTES);
   }

@@ -88,7 +88,7 @@ public final class Unblinder {
         PadSecret.ofKeeper(keys, ContentDigest.ofValues("Noise", definition, round, list))
             .pad(ShardKind.DELTA, shard, 2 * Long.BYTES * count)
             .order(ByteOrder.LITTLE_ENDIAN);
-    double deviation = RecordPrivacy.deviation(run, round);
+    double deviation = GaussianAccountant.deviation(run, round);
     long[] noise = new long[count];
     for (int i = 0; i < count; i++) {
       double radius = Math.sqrt(-2 * StrictMath.log(uniform(random)));

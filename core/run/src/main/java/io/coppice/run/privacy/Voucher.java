@@ -8,8 +8,10 @@ import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import java.nio.ByteBuffer;
+import java.security.KeyPair;
 import java.security.PrivateKey;
 import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -21,6 +23,21 @@ import java.util.stream.Collectors;
 public final class Voucher {
 
   private Voucher() {}
+
+  /** The name of a partner's agent. */
+  public static String agentOf(String partner) {
+    return partner + "-agent";
+  }
+
+  /** A partner's agent, which has the partner's own key. The partner vouches for it for a year. */
+  public static TrustedKey agentOf(String partner, KeyPair key) {
+    return sign(
+        agentOf(partner),
+        Signatures.encode(key.getPublic()),
+        LocalDate.now(ZoneOffset.UTC).plusYears(1),
+        partner,
+        key.getPrivate());
+  }
 
   /**
    * Vouches for an agent.

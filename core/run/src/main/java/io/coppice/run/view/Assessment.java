@@ -50,11 +50,11 @@ public record Assessment(Level level, String text) {
         || !run.run().algorithm().trainsNetwork()) {
       return new Assessment(Level.FINE, "");
     }
-    Verdict best = run.bestRound().flatMap(RoundProgress::verdict).orElse(null);
+    MetricsSummary best = run.bestRound().flatMap(RoundProgress::verdict).orElse(null);
     if (best == null) {
       return new Assessment(Level.UNTESTED, "The model was not tested, so it may be useless.");
     }
-    Verdict last = run.newestVerdict().orElseThrow();
+    MetricsSummary last = run.newestVerdict().orElseThrow();
     if (last.round() < run.lastClosedRound()) {
       return new Assessment(Level.UNTESTED, "The last model was not tested yet.");
     }
@@ -65,7 +65,8 @@ public record Assessment(Level level, String text) {
   /**
    * @param tried evaluated rounds; the best of many looks better than it is
    */
-  static Assessment of(Optional<Verdict> start, Verdict best, Verdict last, long tried) {
+  static Assessment of(
+      Optional<MetricsSummary> start, MetricsSummary best, MetricsSummary last, long tried) {
     if (last.isGuessing(1) && best.isGuessing(tried)) {
       return new Assessment(
           Level.USELESS, "The model is no better than guessing" + figures(last) + ADVICE);
@@ -93,11 +94,11 @@ public record Assessment(Level level, String text) {
         : new Assessment(Level.FINE, "");
   }
 
-  private static String figures(Verdict verdict) {
+  private static String figures(MetricsSummary verdict) {
     return " on %s: %s.".formatted(Figures.count(verdict.samples(), "test sample"), verdict);
   }
 
-  private static String fall(Verdict from, Verdict to) {
+  private static String fall(MetricsSummary from, MetricsSummary to) {
     String score = to.isJudged() ? change(to.scoreName(), from.score(), to.score()) + ", " : "";
     return ": " + score + change("loss", from.loss(), to.loss()) + ".";
   }

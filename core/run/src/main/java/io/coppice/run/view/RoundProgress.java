@@ -21,7 +21,7 @@ public record RoundProgress(
     int round,
     int contributors,
     int rejected,
-    Optional<Verdict> verdict,
+    Optional<MetricsSummary> verdict,
     MaskSize mask,
     long bytesUp,
     long bytesDown,

@@ -38,7 +38,7 @@ public final class RunJson {
     }
     run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));
     run.firstVerdict()
-        .filter(Verdict::isJudged)
+        .filter(MetricsSummary::isJudged)
         .ifPresent(first -> node.put("firstScore", first.score()));
     run.spent()
         .ifPresent(

@@ -14,7 +14,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
@@ -100,7 +100,7 @@ public final class RunView implements AutoCloseable {
 
   private final RunDefinition run;
   private final Supplier<List<RunDefinition>> all;
-  private final Protection protection;
+  private final PrivacyGuarantee protection;
   private final RunRecords records;
   private final LogReader reader;
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();
@@ -161,7 +161,7 @@ public final class RunView implements AutoCloseable {
       LogSerdes serdes, RunDefinition run, LogReader reader, Supplier<List<RunDefinition>> all) {
     this.run = run;
     this.all = all;
-    this.protection = Protection.of(run, all);
+    this.protection = PrivacyGuarantee.of(run, all);
     this.cost = run.cost();
     this.slow = new SlowAgents(run);
     this.records = new RunRecords(serdes, run, new IgnoredLog());
@@ -497,7 +497,7 @@ public final class RunView implements AutoCloseable {
     return records.state().phase() == Phase.UNBLINDING;
   }
 
-  public Protection protection() {
+  public PrivacyGuarantee protection() {
     return protection;
   }
 
@@ -506,12 +506,13 @@ public final class RunView implements AutoCloseable {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
-    double cost = RecordPrivacy.muSquaredPerRound(run);
+    double cost = GaussianAccountant.muSquaredPerRound(run);
     return Optional.of(
         "epsilon %s of %s is spent"
             .formatted(
-                RecordPrivacy.epsilonText(cost * (lastClosedRound() + (isUnblinding() ? 2 : 1))),
-                RecordPrivacy.epsilonText(cost * (run.lastRound() + 1))));
+                GaussianAccountant.epsilonText(
+                    cost * (lastClosedRound() + (isUnblinding() ? 2 : 1))),
+                GaussianAccountant.epsilonText(cost * (run.lastRound() + 1))));
   }
 
   public boolean isStopped() {
@@ -600,20 +601,21 @@ public final class RunView implements AutoCloseable {
   }
 
   /** On the weights that round 0 starts from; only of a model that came with them. */
-  public Optional<Verdict> firstVerdict() {
+  public Optional<MetricsSummary> firstVerdict() {
     return Optional.ofNullable(rounds.get(RunDefinition.INITIAL_PRUNING_ROUND))
         .flatMap(this::verdict);
   }
 
   /** On the newest model that was evaluated; empty before the first. */
-  public Optional<Verdict> newestVerdict() {
+  public Optional<MetricsSummary> newestVerdict() {
     return rounds.descendingMap().values().stream()
         .flatMap(round -> verdict(round).stream())
         .findFirst();
   }
 
-  private Optional<Verdict> verdict(Round round) {
-    return Optional.ofNullable(round.evaluated).map(evaluated -> new Verdict(run, evaluated));
+  private Optional<MetricsSummary> verdict(Round round) {
+    return Optional.ofNullable(round.evaluated)
+        .map(evaluated -> new MetricsSummary(run, evaluated));
   }
 
   /**
@@ -663,7 +665,7 @@ public final class RunView implements AutoCloseable {
     return bestTrainedRound().map(best -> startIfBetter(best.verdict().orElseThrow()).orElse(best));
   }
 
-  private Optional<RoundProgress> startIfBetter(Verdict trained) {
+  private Optional<RoundProgress> startIfBetter(MetricsSummary trained) {
     MaskSize mask = masks.get(0);
     return comparableStart()
         .filter(
@@ -674,7 +676,7 @@ public final class RunView implements AutoCloseable {
   }
 
   /** On the model that the run began with, unless the run was to make it smaller. */
-  Optional<Verdict> comparableStart() {
+  Optional<MetricsSummary> comparableStart() {
     return firstVerdict()
         .filter(_ -> run.firstRound() == 0 && masks.containsKey(0))
         .filter(_ -> isSmall(masks.get(0)) || cutsAgain());

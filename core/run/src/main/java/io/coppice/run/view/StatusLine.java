@@ -56,7 +56,7 @@ public record StatusLine(String label, String text) {
             mask.effectiveRound() < 0 ? "the start" : "round " + mask.effectiveRound());
   }
 
-  private static void add(Verdict verdict, List<StatusLine> lines) {
+  private static void add(MetricsSummary verdict, List<StatusLine> lines) {
     String when = verdict.round() < 0 ? "before round 0" : "after round " + verdict.round();
     lines.add(new StatusLine("evaluated", when + ": " + verdict));
     verdict.recall().ifPresent(recall -> lines.add(new StatusLine("recall", recall)));

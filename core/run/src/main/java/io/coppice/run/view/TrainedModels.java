@@ -26,7 +26,7 @@ public final class TrainedModels {
         run.dataSpec(),
         model.mask(),
         model.parameters(),
-        String.join(" ", Protection.of(run, log::runs).ofModel()),
+        String.join(" ", PrivacyGuarantee.of(run, log::runs).ofModel()),
         run.logitOffsets());
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.Ramps;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
@@ -141,7 +141,8 @@ class ContinuationTest {
   }
 
   private static DataSpec table(double low, double middle, double high) {
-    Ramps ramps = new Ramps(List.of(low, middle, high), List.of(0.75, 0.25), 0.5, true);
+    PiecewiseLinearEncoding ramps =
+        new PiecewiseLinearEncoding(List.of(low, middle, high), List.of(0.75, 0.25), 0.5, true);
     Feature age = new Feature.Number("age", middle, 1, OptionalDouble.empty(), Optional.of(ramps));
     return DataSpec.ofTable(Optional.of("label"), List.of("a", "b"), List.of(age));
   }

@@ -16,7 +16,6 @@ import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.view.Personalisation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -160,7 +159,7 @@ class TableTrainingTest {
     Datasets.Parts parts = Datasets.holdOut(run.fit(data));
 
     float[] alone =
-        Personalisation.alone(run, run.initialParameters(), () -> {})
+        run.soloTrainer(run.initialParameters(), () -> {})
             .search(parts.train(), parts.test(), run.learningRate(0))
             .model();
 

@@ -1,9 +1,9 @@
 package io.coppice.learning.data.table;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.People;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.random.SplitMix64;
@@ -216,7 +216,7 @@ public final class NamedPeople extends People {
                 column ->
                     column.role() == Role.VALUES
                         && column.isNumber()
-                        && column.different() > Anonymity.LEAST_COUNTED)
+                        && column.different() > RareValueSuppression.LEAST_COUNTED)
             .toList();
     long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
     return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted

@@ -4,7 +4,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.Ramps;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -132,7 +132,7 @@ public final class NewRows {
         && Math.abs(value - trained.mean()) > FAR * trained.deviation()
         && trained
             .ramps()
-            .map(Ramps::knots)
+            .map(PiecewiseLinearEncoding::knots)
             .filter(knots -> value >= knots.getFirst() && value <= knots.getLast())
             .isEmpty();
   }

@@ -1,6 +1,6 @@
 package io.coppice.learning.data.table;
 
-import io.coppice.learning.data.Anonymity;
+import io.coppice.learning.data.RareValueSuppression;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -225,7 +225,7 @@ enum Role {
   }
 
   private static Role ofNumbers(Column column, String title) {
-    if (column.filled() < Anonymity.LEAST_COUNTED) {
+    if (column.filled() < RareValueSuppression.LEAST_COUNTED) {
       return VALUES;
     }
     double least = column.range().getMin();
@@ -249,7 +249,7 @@ enum Role {
 
   /** One person may have many rows. */
   private static boolean isUniqueButForOne(Column column) {
-    return column.different() >= Anonymity.LEAST_COUNTED
+    return column.different() >= RareValueSuppression.LEAST_COUNTED
         && column.counts().values().stream().filter(rows -> rows > 1).count() <= 1;
   }
 

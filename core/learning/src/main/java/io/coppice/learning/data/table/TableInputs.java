@@ -1,11 +1,11 @@
 package io.coppice.learning.data.table;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.Levels;
+import io.coppice.learning.data.Microaggregation;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
@@ -122,7 +122,7 @@ record TableInputs(
    * not do: two neighbouring ones could differ in one person.
    */
   private Samples rounded(List<List<int[]>> words, int[] samples, long[] persons) {
-    Map<Integer, Levels> levels = new HashMap<>();
+    Map<Integer, Microaggregation> levels = new HashMap<>();
     Map<Integer, DoubleUnaryOperator> cells = new HashMap<>();
     float[] values = new float[samples.length];
     int position = 0;
@@ -133,9 +133,9 @@ record TableInputs(
           values[s] = number.ramps().isPresent() ? cell : encodings.get(f).getFirst().of(cell);
         }
         if (number.ramps().isPresent()) {
-          cells.put(position + i, Levels.ofCells(values, persons));
+          cells.put(position + i, Microaggregation.ofCells(values, persons));
         } else {
-          levels.put(position + i, new Levels(values, persons));
+          levels.put(position + i, new Microaggregation(values, persons));
         }
       }
       position += wanted.get(f).inputs() * length;
@@ -215,11 +215,11 @@ record TableInputs(
     int[] before = people(found, persons, inputs);
     int[] moves =
         IntStream.range(0, inputs)
-            .map(i -> before[i] < Anonymity.LEAST_PEOPLE ? other : i)
+            .map(i -> before[i] < RareValueSuppression.LEAST_PEOPLE ? other : i)
             .toArray();
     int[] after =
         people(Arrays.stream(found).map(input -> moves[input]).toArray(), persons, inputs);
-    if (after[other] >= Anonymity.LEAST_PEOPLE) {
+    if (after[other] >= RareValueSuppression.LEAST_PEOPLE) {
       return moves;
     }
     int largest = IntStream.range(0, inputs).reduce(other, (a, b) -> after[b] > after[a] ? b : a);

@@ -3,18 +3,18 @@ package io.coppice.learning.data.table;
 import static io.coppice.learning.Numbers.floats;
 import static io.coppice.learning.Preconditions.format;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
-import io.coppice.learning.data.Levels;
+import io.coppice.learning.data.Microaggregation;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.People;
-import io.coppice.learning.data.Ramps;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -41,7 +41,7 @@ import java.util.stream.IntStream;
 final class TableReview {
 
   /** Rarer words may name a person. */
-  private static final int LEAST_ROWS = Anonymity.LEAST_PEOPLE;
+  private static final int LEAST_ROWS = RareValueSuppression.LEAST_PEOPLE;
 
   private static final int MOST_VALUES = 100;
 
@@ -257,7 +257,7 @@ final class TableReview {
 
   /** So few samples are only for a trial: their definition cannot be published. */
   private boolean isTiny() {
-    return chosen.length < Anonymity.LEAST_COUNTED;
+    return chosen.length < RareValueSuppression.LEAST_COUNTED;
   }
 
   private double[] usual(Column column) {
@@ -278,12 +278,12 @@ final class TableReview {
   }
 
   /** None for windows, which would multiply the inputs. */
-  private Optional<Ramps> ramps(Column column) {
+  private Optional<PiecewiseLinearEncoding> ramps(Column column) {
     if (isTiny() || samples.length() > 1) {
       return Optional.empty();
     }
     float[] cells = floats(rows.length, i -> column.number(rows[i]));
-    DoubleUnaryOperator shared = Levels.ofCells(cells, persons);
+    DoubleUnaryOperator shared = Microaggregation.ofCells(cells, persons);
     SortedMap<Double, Long> counts = new TreeMap<>();
     Arrays.stream(usual(column))
         .map(shared)
@@ -291,7 +291,7 @@ final class TableReview {
         .forEach(level -> counts.merge(level, 1L, Long::sum));
     long missing =
         Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count();
-    return Ramps.of(counts, missing, samples.features().size());
+    return PiecewiseLinearEncoding.of(counts, missing, samples.features().size());
   }
 
   private boolean tellsClass(Column column) {
@@ -306,7 +306,7 @@ final class TableReview {
       classes[word] = found;
     }
     return labels.target().isEmpty()
-        && chosen.length >= Anonymity.LEAST_COUNTED
+        && chosen.length >= RareValueSuppression.LEAST_COUNTED
         && Arrays.stream(classes).filter(c -> c != Labels.NONE).distinct().count() > 1;
   }
 

@@ -40,7 +40,7 @@ public record TableSamples(
   /** The samples with the classes that the table itself suggests. */
   static Dataset of(Table table, int[] starts) {
     ClassColumn classes = ClassColumn.of(table, Optional.empty());
-    OddValues.note(table, classes);
+    OutlierCheck.note(table, classes);
     return new TableSamples(table, classes, Optional.empty(), starts, table.options().window())
         .labelled(Optional.empty());
   }
@@ -173,7 +173,7 @@ public record TableSamples(
   @Override
   public Samples asInputs(List<Feature> columns, Notes doubts) {
     Samples inputs = TableInputs.of(this, columns);
-    RunDoubts.of(table, columns).forEach(doubts::add);
+    SchemaSkew.of(table, columns).forEach(doubts::add);
     return inputs;
   }
 

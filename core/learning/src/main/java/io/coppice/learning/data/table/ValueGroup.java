@@ -2,12 +2,12 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.learning.Numbers.floats;
 
-import io.coppice.learning.data.Anonymity;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.Levels;
+import io.coppice.learning.data.Microaggregation;
 import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -38,7 +38,7 @@ import java.util.stream.IntStream;
  */
 public record ValueGroup(float number, Optional<String> word, long rows) {
 
-  private static final int LEAST = Anonymity.LEAST_PEOPLE;
+  private static final int LEAST = RareValueSuppression.LEAST_PEOPLE;
 
   /**
    * The groups of a table.
@@ -55,7 +55,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
     Table table = samples.table();
     Column label = samples.privateLabel(wanted, samples.firstRows(data));
-    Dataset counted = isPrivate ? Anonymity.withoutDominantPeople(data) : data;
+    Dataset counted = isPrivate ? RareValueSuppression.withoutDominantPeople(data) : data;
     long[] sources = counted.sources();
     Map<Integer, Long> owners = new TreeMap<>();
     for (int i = 0; i < counted.size(); i++) {
@@ -91,7 +91,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
   public static List<String> leftOut(Dataset data, DataSpec wanted, boolean isPrivate) {
     Notes notes = new Notes();
     if (isPrivate) {
-      Anonymity.withoutDominantPeople(data).notes().stream()
+      RareValueSuppression.withoutDominantPeople(data).notes().stream()
           .filter(note -> !data.notes().contains(note))
           .forEach(notes::add);
     }
@@ -125,7 +125,8 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
   private static boolean isNearlyEmpty(Dataset data, Column column) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
     IntPredicate hasValue = i -> column.word(samples.lastRow(data.position(i))) != Column.EMPTY;
-    return Anonymity.areFew(IntStream.range(0, data.size()).filter(hasValue), data::person);
+    return RareValueSuppression.areFew(
+        IntStream.range(0, data.size()).filter(hasValue), data::person);
   }
 
   /**
@@ -157,7 +158,8 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
     int[] filled = IntStream.range(0, rows.length).filter(hasNumber).toArray();
     float[] numbers = floats(filled.length, i -> column.number(rows[filled[i]]));
     float[] levels =
-        Levels.published(numbers, Arrays.stream(filled).mapToLong(i -> persons[i]).toArray());
+        Microaggregation.published(
+            numbers, Arrays.stream(filled).mapToLong(i -> persons[i]).toArray());
     return of(
         i -> hasNumber.test(i) ? levels[Arrays.binarySearch(filled, i)] : Float.NaN,
         i -> column.hasWords() ? Optional.of(column.text(rows[i])) : Optional.empty(),
@@ -167,7 +169,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
   private static List<ValueGroup> of(
       IntFunction<Float> levels, IntFunction<Optional<String>> words, long[] persons) {
     Predicate<List<Integer>> areEnough =
-        rows -> !Anonymity.areFew(rows.stream().mapToInt(i -> i), i -> persons[i]);
+        rows -> !RareValueSuppression.areFew(rows.stream().mapToInt(i -> i), i -> persons[i]);
     Map<Float, Map<Optional<String>, List<Integer>>> cells =
         IntStream.range(0, persons.length)
             .boxed()

@@ -1,14 +1,14 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.learning.training.RecordSum;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.privacy.FixedPoint;
-import io.coppice.run.privacy.RecordPrivacy;
+import io.coppice.run.privacy.GaussianAccountant;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,9 +25,13 @@ final class RecordWork {
   static ClientUpdate train(RunDefinition run, RunModel model, Dataset data, LocalTrainer trainer) {
     long start = System.nanoTime();
     int round = model.nextRound();
-    RecordSum sum =
-        RecordSum.of(
-            trainer, data, model.parameters(), model.mask(), RecordPrivacy.sensitivity(run, round));
+    ClippedGradientSum sum =
+        ClippedGradientSum.of(
+            trainer,
+            data,
+            model.parameters(),
+            model.mask(),
+            GaussianAccountant.sensitivity(run, round));
     double unit = FixedPoint.deltaUnit(run);
     long most = (long) (run.definition().getPrivacy().getRange() / unit);
     float[] delta = new float[sum.numbers().length];

@@ -3,7 +3,7 @@ package io.coppice.run.algorithm.statistics;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.table.Outline;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
@@ -71,7 +71,7 @@ public final class Statistics extends SumAlgorithm {
   /** The rows stay as they were read. Otherwise the run's classes could choose who is counted. */
   @Override
   public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
-    new Outline(data.train()).checkTitlesOfStatistics(run.dataSpec());
+    new ExpectedSchema(data.train()).checkTitlesOfStatistics(run.dataSpec());
     Dataset chosen = data.train();
     if (run.isPrivate()) {
       chosen = data.privately().apply(chosen);

@@ -1,0 +1,187 @@
+package io.coppice.consent;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
+import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Voucher;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.relay.Membership;
+import io.coppice.run.settings.Consent;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.LockFile;
+import io.coppice.schemas.WholeFile;
+import io.coppice.schemas.keys.KeyFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** What a partner keeps on its own machine: its key, whom it knows, and what it has agreed to. */
+public record PartnerHome(String partner, Path directory) {
+
+  private static final String PROPERTIES = "relay.properties";
+  private static final String PROXY = "relay.proxy=";
+  private static final String DATA = "data-path";
+
+  public static final String INVITATION = "invitation";
+
+  /** The question whether to take part at all. */
+  public static final String CONSENT = "consent";
+
+  /** The question whether runs may bring networks of their own. */
+  public static final String ANY_NETWORK = "any-network";
+
+  /** The question how much all runs with differential privacy may reveal. */
+  private static final String MAX_EPSILON = "max-epsilon";
+
+  private static final String HEAD =
+      """
+      # How this partner reaches the log. All commands that read it take this file:
+      #   coppice run list --command-config %s
+      """;
+
+  /**
+   * Takes the directory for this process.
+   *
+   * @return empty if another one has it
+   */
+  public Optional<LockFile> lock() {
+    try {
+      return LockFile.take(directory.resolve("lock"));
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+
+  private UserError cannotWrite(IOException e) {
+    return UserError.badInput(e, directory + " cannot be written: " + e.getMessage() + ".");
+  }
+
+  public Path keyFile() {
+    return directory.toAbsolutePath().resolve("partner.pem");
+  }
+
+  /** The partner's key; created with the first call. */
+  public KeyPair key() {
+    return KeyFile.readOrCreate(keyFile());
+  }
+
+  /**
+   * How this partner reaches the relay.
+   *
+   * @param proxy empty for the same as last time; {@code none} for that of the environment
+   */
+  public Membership member(Invitation invitation, Optional<String> proxy) {
+    Optional<String> last =
+        lines(PROPERTIES).stream()
+            .filter(line -> line.startsWith(PROXY))
+            .map(line -> line.substring(PROXY.length()))
+            .findAny();
+    return new Membership(
+        invitation.address(),
+        partner,
+        keyFile(),
+        invitation.certificate(),
+        proxy.or(() -> last).filter(url -> !url.equals("none")));
+  }
+
+  /** Reaches the log: redeems the invitation with the first call, and renews the voucher later. */
+  public Log connect(Invitation invitation, Membership member) {
+    invitation.redeem(member, Voucher.agentOf(partner, key()));
+    write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
+    write(INVITATION, invitation.text()); // people delete what they have downloaded
+    return Log.of(member.cluster());
+  }
+
+  /** Where the partner's data were last time. */
+  public Optional<Path> data() {
+    return lines(DATA).stream().findFirst().map(Path::of);
+  }
+
+  public void remember(Path data) {
+    write(DATA, data.toAbsolutePath().normalize() + "\n");
+  }
+
+  /** What the partner has answered to a question; empty if it was never asked. */
+  public Optional<Boolean> answer(String question) {
+    return lines(question).stream().findFirst().map(line -> line.startsWith("yes"));
+  }
+
+  public boolean hasConsented() {
+    return answer(CONSENT).orElse(false);
+  }
+
+  /** What the partner agrees to in a run's definition. */
+  public Consent consent() {
+    return answer(ANY_NETWORK).orElse(false) ? Consent.TRIAL : Consent.ANY;
+  }
+
+  public void remember(String question, boolean answer) {
+    write(question, (answer ? "yes" : "no") + "\n");
+  }
+
+  /** Empty if the partner was never asked. */
+  public Optional<Budget.Limit> limit() {
+    return lines(MAX_EPSILON).stream()
+        .findFirst()
+        .map(
+            line ->
+                UserError.reading(file(MAX_EPSILON).toString(), () -> Budget.Limit.parse(line)));
+  }
+
+  /**
+   * @throws IllegalArgumentException if this is no limit
+   */
+  public Budget.Limit rememberLimit(String text) {
+    Budget.Limit limit = Budget.Limit.parse(text);
+    write(MAX_EPSILON, (text.isBlank() ? "8" : text) + "\n");
+    return limit;
+  }
+
+  /** Keeps the keys of unfinished runs. */
+  public Path keeperDirectory() {
+    return subdirectory("keeper");
+  }
+
+  public Path subdirectory(String name) {
+    try {
+      return Files.createDirectories(file(name));
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+
+  public Path file(String name) {
+    return directory.resolve(name);
+  }
+
+  /** The lines of a file without comments; none if it is missing. */
+  public List<String> lines(String name) {
+    try {
+      return Files.readAllLines(file(name)).stream()
+          .filter(line -> !line.isBlank() && !line.startsWith("#"))
+          .toList();
+    } catch (NoSuchFileException e) {
+      return List.of();
+    } catch (IOException e) {
+      throw UserError.badInput(e, "%s cannot be read: %s.", file(name), e.getMessage());
+    }
+  }
+
+  public void write(String name, String comment, Stream<?> lines) {
+    write(name, "# " + comment + "\n" + lines.map(line -> line + "\n").collect(joining()));
+  }
+
+  public void write(String name, String text) {
+    try {
+      WholeFile.writeSecret(file(name), text.getBytes(UTF_8));
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+}

@@ -1,0 +1,358 @@
+package io.coppice.consent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.random.SplitMix64;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.training.ClippedGradientSum;
+import io.coppice.learning.training.LocalTrainer;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.LocalPartners;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.schemas.Signatures;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What an operator sees of a partner, from its file to its sum. */
+class PreprocessingConsentTest {
+
+  private static final String HEADER = "patient_id,lab,dose,work,note,email,label";
+  private static final String LAB = "{name: lab, kind: number, mean: 50, deviation: 30}";
+  private static final String USUAL =
+      "{label: label, classes: [ill, well], columns: ["
+          + LAB
+          + ", {name: work, kind: category, values: [clerk, nurse]}]}";
+  private static final List<String> CELLS =
+      List.of(
+          "",
+          "0",
+          "85",
+          "007",
+          "12.5",
+          "1e38",
+          "-1e38",
+          "<2",
+          "2024-03-17",
+          "yes",
+          "mayor",
+          "clerk",
+          "ill",
+          "well",
+          "480031",
+          "x".repeat(300));
+  private static final KeyPair KEY = Signatures.newKeyPair();
+
+  @TempDir private Path directory;
+  private final List<String> said = new ArrayList<>();
+
+  private static List<String> rows(int people, int ill) {
+    return IntStream.range(0, people)
+        .mapToObj(
+            i ->
+                "%d,%d.5,0,%s,,,%s"
+                    .formatted(
+                        1000 + i, i, i % 3 == 0 ? "nurse" : "clerk", i < ill ? "ill" : "well"))
+        .toList();
+  }
+
+  private PartnerHome home(String name) {
+    return new PartnerHome(name, directory.resolve(name));
+  }
+
+  private LocalDataSource partner(String name, List<String> rows) throws IOException {
+    Files.createDirectories(home(name).directory());
+    home(name).rememberLimit("8");
+    Path file =
+        Files.write(
+            directory.resolve(name + ".csv"),
+            Stream.concat(Stream.of(HEADER), rows.stream()).toList());
+    return new LocalDataSource(home(name), file, said::add);
+  }
+
+  private RunDefinition run(String data, String privacy) throws IOException {
+    Path file =
+        Files.writeString(
+            directory.resolve("run.yaml"), "model: {network: logistic}\ndata: " + data);
+    return RunDefinition.of(
+        LocalPartners.join(new RunDraft().file(file).set(privacy), _ -> KEY).complete().build(), 0);
+  }
+
+  private RunDefinition run(String data) throws IOException {
+    return run(data, "privacy=true");
+  }
+
+  private Dataset samples(LocalDataSource data, RunDefinition run) {
+    data.checkReading(run, said::add);
+    return (run.hasDifferentialPrivacy()
+            ? data.withNoise(run.id(), List.of(), said::add)
+            : data.of(run, said::add))
+        .fit(run)
+        .train();
+  }
+
+  private String answer(LocalDataSource data, RunDefinition run) {
+    try {
+      samples(data, run);
+      return "joins";
+    } catch (RefusedException e) {
+      return e.reason().orElseThrow().name();
+    } catch (DataFormatException e) {
+      return "DATA";
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          mean: 50        | mean: 51                    | mean 51.0
+          deviation: 30   | deviation: 30, fill: 9       | gaps as 9.0
+          clerk, nurse    | clerk, nurse, mayor         | mayor
+          ill, well       | ill, well, rare             | rare
+          label: label    | label: label, left-out: 0.2 | at most 0.2
+          """)
+  void everyChangeAfterTheFirstRunNeedsAYes(String before, String after, String shown)
+      throws IOException {
+    assertThat(answer(partner("a", rows(100, 30)), run(USUAL))).isEqualTo("joins");
+    assertThat(said).contains("  label     label (ill, well)", "  not read  patient_id");
+    LocalDataSource restarted = partner("a", rows(100, 30));
+    RunDefinition other = run(USUAL.replace(before, after));
+    PreprocessingConsent readings = new PreprocessingConsent(home("a"));
+    assertThat(answer(restarted, other)).isEqualTo("UNANSWERED");
+    assertThat(readings.news(other)).singleElement().asString().contains(shown);
+    readings.remember(other, false);
+    assertThat(answer(restarted, other)).isEqualTo("CONSENT");
+    readings.remember(other, true);
+    assertThat(answer(restarted, other)).isEqualTo("joins");
+    assertThat(answer(restarted, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          name: work                      | name: Patient_ID        | UNANSWERED
+          label: label                    | label: dose             | UNANSWERED
+          ill, well                       | nobody, well            | UNANSWERED
+          number, mean: 50, deviation: 30 | category, values: [7.5] | UNANSWERED
+          name: work                      | name: missing           | DATA
+          """)
+  void aFirstRunMustMatchWhatWasShown(String before, String after, String answer)
+      throws IOException {
+    LocalDataSource data = partner("a", rows(100, 30));
+    assertThat(answer(data, run(USUAL.replace(before, after)))).isEqualTo(answer);
+    assertThat(answer(data, run(USUAL))).isEqualTo("joins");
+  }
+
+  @Test
+  void classesThatNoiseCoversNeedAYesWithoutIt() throws IOException {
+    LocalDataSource data = partner("a", rows(100, 30));
+    String crafted = USUAL.replace("ill, well", "nobody, well");
+    assertThat(answer(data, run(crafted, "privacy.epsilon=1"))).isEqualTo("joins");
+    assertThat(answer(data, run(crafted))).isEqualTo("UNANSWERED");
+    assertThat(new PreprocessingConsent(home("a")).news(run(crafted)))
+        .contains("It leaves out your class ill.");
+    new PreprocessingConsent(home("a")).remember(run(crafted), false);
+    assertThat(answer(data, run(crafted, "privacy.epsilon=1"))).isEqualTo("joins");
+  }
+
+  @Test
+  void evenAfterAYesTheLimitTellsNoShare() throws IOException {
+    LocalDataSource data = partner("a", rows(125, 31));
+    for (String limit : List.of("0.247", "0.249")) {
+      RunDefinition run = run(USUAL.replace("[ill, well]", "[nobody, well], left-out: " + limit));
+      new PreprocessingConsent(home("a")).remember(run, true);
+      assertThat(answer(data, run)).isEqualTo("joins");
+    }
+  }
+
+  private RunDefinition statistics() throws IOException {
+    RunDraft draft =
+        new RunDraft().set("privacy=true").statistics(new StatisticsQuery(run(USUAL).dataSpec()));
+    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
+  }
+
+  /** A partner that has joined statistics without a question. */
+  private LocalDataSource counted(List<String> rows) throws IOException {
+    LocalDataSource data = partner("a", rows);
+    home("a").rememberLimit("none");
+    data.checkReading(statistics(), said::add);
+    return data;
+  }
+
+  /** The answer if another partner has steered the statistics to a reading. */
+  private String steered(LocalDataSource data, String reading) throws IOException {
+    data.adoptReading(run(reading), statistics(), said::add);
+    return answer(data, run(reading));
+  }
+
+  private static String withMean(int mean) {
+    return USUAL.replace("mean: 50", "mean: " + mean);
+  }
+
+  @Test
+  void repeatedStatisticsCoverOneReading() throws IOException {
+    String codes = USUAL.replace("number, mean: 50, deviation: 30", "category, values: ['007']");
+    assertThat(steered(counted(rows(100, 30)), codes)).isEqualTo("joins");
+    LocalDataSource restarted = counted(rows(100, 30));
+    assertThat(steered(restarted, USUAL)).isEqualTo("UNANSWERED");
+    assertThat(answer(restarted, run(withMean(51)))).isEqualTo("UNANSWERED");
+    assertThat(steered(restarted, codes)).isEqualTo("joins");
+  }
+
+  @Test
+  void afterTheFirstReadingOnlyAYesToStatisticsCoversAnother() throws IOException {
+    LocalDataSource data = counted(rows(100, 30));
+    assertThat(answer(data, run(USUAL))).isEqualTo("joins");
+    assertThat(steered(data, withMean(51))).isEqualTo("UNANSWERED");
+    new PreprocessingConsent(home("a")).remember(statistics(), true);
+    assertThat(steered(data, withMean(51))).as("an open question").isEqualTo("UNANSWERED");
+    assertThat(steered(data, withMean(52))).isEqualTo("joins");
+    assertThat(steered(data, withMean(53))).isEqualTo("UNANSWERED");
+  }
+
+  @Test
+  void steeredStatisticsDropNoFrequentClassAndNotMostColumns() throws IOException {
+    LocalDataSource data =
+        counted(
+            rows(100, 30).stream().map(row -> row.replaceFirst(",0,(\\w+)", ",$1,$1")).toList());
+    assertThat(steered(data, USUAL.replace("ill, well", "nobody, well"))).isEqualTo("UNANSWERED");
+    assertThat(steered(data, USUAL.replace(LAB + ", ", ""))).isEqualTo("UNANSWERED");
+    assertThat(steered(data, USUAL)).isEqualTo("joins");
+  }
+
+  @Test
+  void aLimitOrTrainingWithNoiseMakesStatisticsAQuestion() throws IOException {
+    LocalDataSource data = partner("a", rows(100, 30));
+    assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
+    home("a").rememberLimit("none");
+    assertThat(answer(data, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
+    assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
+    assertThat(new PreprocessingConsent(home("a")).news(statistics()))
+        .anyMatch(line -> line.startsWith("noise: none"));
+  }
+
+  private static String any(List<String> choices, Random random) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+
+  private static String randomDefinition(Random random) {
+    List<String> names = new ArrayList<>(List.of(HEADER.split(",")));
+    String label = random.nextBoolean() ? "label" : any(names, random);
+    names.remove(label);
+    Collections.shuffle(names, random);
+    Supplier<String> words =
+        () -> "['%s', nobody]".formatted(any(CELLS.subList(1, CELLS.size() - 1), random));
+    Supplier<String> scaling =
+        () ->
+            "mean: %s, deviation: %s"
+                .formatted(
+                    any(List.of("0", "85", "1e30"), random),
+                    any(List.of("1", "30", "1e-40"), random));
+    List<String> columns =
+        names.stream()
+            .limit(1 + random.nextInt(2))
+            .map(
+                name ->
+                    "{name: %s, kind: %s}"
+                        .formatted(
+                            name,
+                            random.nextBoolean()
+                                ? "category, values: " + words.get()
+                                : "number, fill: 1e9, " + scaling.get()))
+            .toList();
+    return "{label: %s, %s, left-out: %s, columns: %s}"
+        .formatted(
+            label,
+            random.nextInt(3) == 0 ? "target: {" + scaling.get() + "}" : "classes: " + words.get(),
+            random.nextInt(3) / 20.0,
+            columns);
+  }
+
+  /** Odd cells in up to 300 rows, anywhere in the table. */
+  private static List<String> withOneMorePerson(List<String> rows, Random random) {
+    List<String> more = new ArrayList<>(rows);
+    String name = any(List.of("480031", "12.5", "007", "Ann Lee"), random);
+    for (int left = List.of(1, 1, 3, 300).get(random.nextInt(4)); left > 0; left--) {
+      String cells =
+          Stream.generate(() -> any(CELLS, random)).limit(5).collect(Collectors.joining(","));
+      more.add(
+          random.nextInt(more.size() + 1),
+          name + "," + cells + "," + any(List.of("ill", "well", "mayor", "85", ""), random));
+    }
+    return more;
+  }
+
+  private static long[] sum(RunDefinition run, Dataset data) {
+    return ClippedGradientSum.of(
+            new LocalTrainer(run.architecture(), run.loss(), 1),
+            data,
+            run.initialParameters(),
+            Mask.full(run.layout()),
+            1000)
+        .numbers();
+  }
+
+  /** A property of random definitions and tables, before and after the owner's yes. */
+  @Test
+  void withEpsilonOneRecordChangesNothingButItsOwnPartOfTheSum() throws IOException {
+    Set<String> answers = new HashSet<>();
+    for (int seed = 0; seed < 400; seed++) {
+      Random random = new Random(SplitMix64.seed(seed));
+      List<String> rows = rows(48 + random.nextInt(5), random.nextInt(7));
+      if (random.nextBoolean()) { // two visits each
+        rows = Stream.concat(rows.stream(), rows.stream()).toList();
+      }
+      LocalDataSource without = partner("without" + seed, rows);
+      LocalDataSource with = partner("with" + seed, withOneMorePerson(rows, random));
+      String definition = randomDefinition(random);
+      RunDefinition run = run(definition, "privacy.epsilon=1");
+      String what = "seed " + seed + ": " + definition;
+      assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
+      answers.add(answer(with, run));
+      new PreprocessingConsent(home("with" + seed)).remember(run, true);
+      new PreprocessingConsent(home("without" + seed)).remember(run, true);
+      assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
+      if (answer(with, run).equals("joins")) {
+        assertThat(samples(without, run).size()).as("the work, " + what).isEqualTo(rows.size());
+        long[] one = sum(run, samples(with, run));
+        long[] other = sum(run, samples(without, run));
+        assertThat(
+                IntStream.range(0, one.length)
+                    .mapToDouble(i -> Math.pow(one[i] - other[i], 2))
+                    .sum())
+            .as(what)
+            .isLessThanOrEqualTo(1000 * 1000);
+      }
+    }
+    assertThat(answers).contains("joins", "UNANSWERED");
+  }
+
+  @Test
+  void theOwnerReadsWhichWordsARunLacks() throws IOException {
+    samples(partner("a", rows(90, 45)), run(USUAL.replace("clerk, nurse", "Clerk, cook")));
+    assertThat(said).anyMatch(line -> line.endsWith("count as 'other': nurse (30)."));
+  }
+}

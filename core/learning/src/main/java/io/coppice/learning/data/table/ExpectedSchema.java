@@ -1,0 +1,263 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Labels;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.Vocabulary;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * How an owner expects its data to be read: the label, its main classes, and the kind of each
+ * column.
+ */
+/*
+ *  An operator can find out whether a definition matches. So an outline has no count, no scaling
+ *  and no rare word, and the operator cannot move any of its thresholds.
+ */
+public final class ExpectedSchema {
+
+  /** With more different numbers, a column holds measurements. */
+  private static final int FEW = 20;
+
+  private enum Kind {
+    NUMBERS("numbers"),
+    WORDS("words"),
+    /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
+    CODES("codes"),
+    UNREAD("not read");
+
+    final String text;
+
+    Kind(String text) {
+      this.text = text;
+    }
+  }
+
+  private final Dataset data;
+
+  /** One for each person, so that a person with many rows changes no kind. */
+  private final int[] firstRows;
+
+  private final Optional<Table> table;
+
+  /** Empty if no title tells it. */
+  private final Optional<Column> label;
+
+  private final Map<Column, Kind> kinds = new LinkedHashMap<>();
+
+  /** The values that no list of classes may lack, by column. */
+  private final Map<Column, List<String>> words = new HashMap<>();
+
+  /** The same for the label of images and arrays. */
+  private final List<String> classes;
+
+  /**
+   * @param data as they were read
+   */
+  public ExpectedSchema(Dataset data) {
+    this.data = data;
+    this.firstRows = TableSamples.of(data).map(rows -> rows.firstRows(data)).orElse(new int[0]);
+    this.table = TableSamples.of(data).map(TableSamples::table);
+    this.label = table.flatMap(own -> ClassColumn.byTitle(own, Optional.empty()));
+    long[] sources = data.sources();
+    this.classes = table.isPresent() ? List.of() : frequent(data::className, sources);
+    for (Column column : table.map(Table::columns).orElse(List.of())) {
+      TableSamples rows = TableSamples.of(data).orElseThrow();
+      boolean isUnread =
+          column.role() != Role.VALUES && !isLabel(column) && column.isMostlyFilled(firstRows);
+      Kind kind = isUnread ? Kind.UNREAD : kind(column, firstRows);
+      kinds.put(column, kind);
+      IntUnaryOperator row = i -> rows.lastRow(data.position(i));
+      if (isLabel(column)) {
+        words.put(
+            column,
+            frequent(
+                i -> ClassColumn.name(rows.table(), column, row.applyAsInt(i), false), sources));
+      } else if (column.hasWords()
+          && (kind == Kind.WORDS || (kind == Kind.CODES && label.isEmpty()))) {
+        words.put(column, frequent(i -> column.text(row.applyAsInt(i)), sources));
+      }
+    }
+  }
+
+  private boolean isLabel(Column column) {
+    return label.equals(Optional.of(column));
+  }
+
+  private static Kind kind(Column column, int[] rows) {
+    double[] numbers = column.numbers(rows);
+    long texts = Arrays.stream(rows).filter(column::isText).count();
+    if (2 * texts > rows.length) {
+      return Kind.WORDS;
+    }
+    return numbers.length > texts && Arrays.stream(numbers).distinct().count() > FEW
+        ? Kind.NUMBERS
+        : Kind.CODES;
+  }
+
+  /** The names that at least five people have, and more of them than a run may leave out. */
+  private static List<String> frequent(IntFunction<String> names, long[] persons) {
+    Map<String, Long> counts =
+        IntStream.range(0, persons.length)
+            .mapToObj(i -> Map.entry(names.apply(i), persons[i]))
+            .distinct()
+            .collect(Collectors.groupingBy(Map.Entry::getKey, Collectors.counting()));
+    double least =
+        Math.max(
+            RareValueSuppression.LEAST_PEOPLE,
+            DataSpec.USUAL_LEFT_OUT * Arrays.stream(persons).distinct().count());
+    return counts.keySet().stream()
+        .filter(name -> !name.isEmpty() && counts.get(name) >= least)
+        .sorted(Labels.BY_NUMBER_OR_NAME)
+        .toList();
+  }
+
+  /** For the owner: the label, and the columns of each kind. */
+  public Map<String, List<String>> shown() {
+    Map<String, List<String>> lines = new LinkedHashMap<>();
+    String unnamed =
+        table.isPresent()
+            ? "one of the columns below; 'label: COLUMN' in data.yaml says which"
+            : shown("that of each sample", classes);
+    lines.put("label", List.of(label.map(this::shown).orElse(unnamed)));
+    for (Kind kind : Kind.values()) {
+      lines.put(
+          kind.text,
+          kinds.keySet().stream()
+              .filter(column -> kinds.get(column) == kind && !isLabel(column))
+              .map(this::shown)
+              .toList());
+    }
+    lines.put(
+        "a person",
+        List.of(
+            data.personColumn()
+                .map(name -> "all samples with the same " + name)
+                .orElse("each sample; if a column names people, write 'together: COLUMN'")));
+    lines.values().removeIf(List::isEmpty);
+    return lines;
+  }
+
+  private String shown(Column column) {
+    return shown(column.name(), words.getOrDefault(column, List.of()));
+  }
+
+  private static String shown(String name, List<String> words) {
+    return words.isEmpty() ? name : name + " (" + String.join(", ", words) + ")";
+  }
+
+  /**
+   * How a definition reads the data in another way, in sentences; none if it matches. It may read
+   * fewer columns, and know more classes.
+   *
+   * @param isStrict whether classes and the number of columns count. Not under differential
+   *     privacy, because one record can make a class frequent
+   */
+  public List<String> differences(DataSpec spec, boolean isStrict) {
+    return differences(spec, isStrict, isStrict, true);
+  }
+
+  private List<String> differences(
+      DataSpec spec, boolean isStrict, boolean setsClasses, boolean setsWords) {
+    Notes found = new Notes();
+    Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
+    if (named.isPresent() && label.isPresent() && !named.equals(label)) {
+      found.add("Its label is %s, not %s.", named.get().name(), label.get().name());
+    } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
+      compare(named.get(), spec.target().isPresent(), found);
+    }
+    if (setsClasses && spec.target().isEmpty()) {
+      List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
+      lacking.removeIf(new Vocabulary(spec.classes())::contains);
+      found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
+    }
+    // Statistics count absent and unread columns as missing.
+    List<Feature> read =
+        spec.columns().stream()
+            .filter(
+                c ->
+                    setsWords
+                        || find(c.name())
+                            .map(own -> kinds.get(own) != Kind.UNREAD)
+                            .orElse(isNeeded(c)))
+            .toList();
+    for (Feature feature : read) {
+      find(feature.name())
+          .filter(column -> setsWords || kinds.get(column) != Kind.NUMBERS)
+          .ifPresent(column -> compare(column, feature instanceof Feature.Number, found));
+    }
+    long readable =
+        kinds.keySet().stream()
+            .filter(column -> !named.equals(Optional.of(column)))
+            .map(kinds::get)
+            .filter(kind -> kind == Kind.NUMBERS || kind == Kind.WORDS)
+            .count();
+    found.addIf(
+        isStrict && 2 * read.size() < readable,
+        "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination.",
+        read.size());
+    return found.list();
+  }
+
+  /** The same for statistics, whose sums will tell the classes, and which columns have words. */
+  public List<String> differencesOfStatistics(DataSpec spec) {
+    return differences(spec, true, false, false);
+  }
+
+  /** The same after statistics. They may find that numbers are words, such as postal codes. */
+  public List<String> differencesAfterStatistics(DataSpec spec) {
+    return differences(spec, true, true, false);
+  }
+
+  private Optional<Column> find(String name) {
+    return table.flatMap(own -> own.find(name));
+  }
+
+  private void compare(Column column, boolean asNumber, Notes found) {
+    Kind kind = kinds.get(column);
+    found.addIf(kind == Kind.UNREAD, "It reads %s (%s).", column.name(), column.role().reason);
+    found.addIf(
+        kind == Kind.NUMBERS && !asNumber, "It reads the numbers of %s as words.", column.name());
+    found.addIf(
+        kind == Kind.WORDS && asNumber, "It reads the words of %s as numbers.", column.name());
+  }
+
+  /**
+   * Checks the titles of a definition's columns.
+   *
+   * @throws DataFormatException if one is missing
+   */
+  public void checkTitles(DataSpec spec) {
+    checkTitles(spec, spec.columns());
+  }
+
+  private void checkTitles(DataSpec spec, List<Feature> needed) {
+    data.checkColumns(spec);
+    table.ifPresent(own -> needed.forEach(feature -> own.column(feature.name())));
+    TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
+  }
+
+  /** The same for statistics, which need only the label and the columns of numbers. */
+  public void checkTitlesOfStatistics(DataSpec spec) {
+    checkTitles(spec, spec.columns().stream().filter(ExpectedSchema::isNeeded).toList());
+  }
+
+  /** Statistics ask for numbers only if the first table uses them, so a wrong title is likely. */
+  private static boolean isNeeded(Feature column) {
+    return column instanceof Feature.Number;
+  }
+}

@@ -1,0 +1,196 @@
+package io.coppice.learning.export;
+
+import static io.coppice.learning.Preconditions.format;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Target;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.Predictor;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** What a model says about each sample of a data set, and how right that is where labels exist. */
+public final class Predictions {
+
+  /** Standard errors that chance explains. */
+  public static final double CHANCE = 2;
+
+  /** Confidence and accuracy of a calibrated model differ by at most this. */
+  private static final double CALIBRATED = 0.05;
+
+  private final Dataset inputs;
+  private final int[] predicted;
+  private final double[][] values;
+
+  /**
+   * @param data as they were read; they need no labels
+   * @throws IllegalArgumentException if they do not fit the model
+   */
+  public Predictions(TrainedModel model, Dataset data) {
+    LayerStack stack = model.architecture().stack();
+    inputs = data.fitToPredict(model.data(), stack.input());
+    predicted = new int[inputs.size()];
+    values = new double[inputs.size()][];
+    int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack);
+    try (Predictor predictor = model.predictor(batch, KernelPolicy.USUAL)) {
+      for (int i = 0; i < inputs.size(); i++) {
+        int at = i % batch;
+        if (at == 0) {
+          predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
+          predictor.compute();
+        }
+        predicted[i] = predictor.predicted(at);
+        values[i] = values(predictor, at, inputs.target());
+      }
+    }
+  }
+
+  /** Like {@link #values(int)}, for a sample of the batch that a predictor has just computed. */
+  public static double[] values(Predictor predictor, int sample, Optional<Target> target) {
+    return target.isPresent()
+        ? new double[] {target.get().number(predictor.logit(sample, 0))}
+        : IntStream.range(0, predictor.classes())
+            .mapToDouble(label -> predictor.probability(sample, label))
+            .toArray();
+  }
+
+  /** The samples as the network took them. */
+  public Dataset inputs() {
+    return inputs;
+  }
+
+  /** The number of a sample's predicted class. */
+  public int predicted(int sample) {
+    return predicted[sample];
+  }
+
+  /** The probability of each class, or only the predicted number in its unit. Not copied. */
+  public double[] values(int sample) {
+    return values[sample];
+  }
+
+  /** The probability of the predicted class. */
+  public double confidence(int sample) {
+    return values[sample][predicted[sample]];
+  }
+
+  /** The samples with a label that the model knows. */
+  public int[] labelled() {
+    return IntStream.range(0, inputs.size()).filter(inputs::isKnown).toArray();
+  }
+
+  /**
+   * For a labelled sample: 1 if the class is wrong, else 0. For a number, the absolute error in its
+   * unit.
+   */
+  public double error(int sample) {
+    if (inputs.target().isPresent()) {
+      return Math.abs(values[sample][0] - inputs.target().get().number(inputs.wanted(sample)));
+    }
+    return inputs.isKnown(sample) && predicted[sample] == inputs.label(sample) ? 0 : 1;
+  }
+
+  /** The mean {@link #error} of labelled samples; NaN without any. */
+  public double meanError(int[] samples) {
+    return Arrays.stream(samples).mapToDouble(this::error).average().orElse(Double.NaN);
+  }
+
+  /** The mean {@link #confidence}; NaN without samples. */
+  public double meanConfidence(int[] samples) {
+    return Arrays.stream(samples).mapToDouble(this::confidence).average().orElse(Double.NaN);
+  }
+
+  /**
+   * By how much mean confidence and accuracy may differ: 0.05, or two standard errors of few
+   * samples.
+   */
+  public static double tolerance(int samples) {
+    return Math.max(CALIBRATED, 1 / Math.sqrt(samples));
+  }
+
+  /** The labelled samples by true class, then by predicted class. */
+  public int[][] confusion() {
+    int[][] counts = new int[inputs.classes()][inputs.classes()];
+    Arrays.stream(labelled()).forEach(i -> counts[inputs.label(i)][predicted[i]]++);
+    return counts;
+  }
+
+  /** Whether two classes are clearly more often taken for each other than recognised. */
+  public boolean showSwappedLabels() {
+    int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion();
+    double[] sizes = Stream.of(counts).mapToDouble(row -> IntStream.of(row).sum()).toArray();
+    for (int a = 0; a < counts.length; a++) {
+      for (int b = 0; b < a; b++) {
+        double excess =
+            (counts[a][b] - counts[a][a]) / sizes[a] + (counts[b][a] - counts[b][b]) / sizes[b];
+        if (excess > CHANCE * Math.sqrt(1 / sizes[a] + 1 / sizes[b])) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * By how many standard errors these answers are worse than another model's to the same data. This
+   * is McNemar's test, on the summed differences of each person. If a class is rare, all classes
+   * weigh the same.
+   *
+   * @param other may know fewer classes
+   * @param margin an excess error that does not count: in accuracy, or in standard deviations of
+   *     the target
+   */
+  public double worseThan(Predictions other, double margin) {
+    boolean balances = inputs.target().isEmpty() && classMetrics().rare().isPresent();
+    List<Integer> sizes = balances ? classMetrics().samples() : List.of();
+    double allowed = margin * inputs.target().map(Target::deviation).orElse(1.0);
+    long[] sources = inputs.sources();
+    Map<Long, Double> excess = new HashMap<>();
+    for (int i : labelled()) {
+      excess.merge(
+          sources[i],
+          (error(i) - other.error(i) - allowed) / (balances ? sizes.get(inputs.label(i)) : 1),
+          Double::sum);
+    }
+    double squares = excess.values().stream().mapToDouble(x -> x * x).sum();
+    return squares == 0
+        ? 0
+        : excess.values().stream().mapToDouble(x -> x).sum() / Math.sqrt(squares);
+  }
+
+  /** Of at least one labelled sample; without AUC. */
+  public ClassMetrics classMetrics() {
+    int[][] counts = confusion();
+    Function<IntFunction<Integer>, List<Integer>> byClass =
+        count -> IntStream.range(0, counts.length).mapToObj(count).toList();
+    return new ClassMetrics(
+        byClass.apply(c -> IntStream.of(counts[c]).sum()),
+        byClass.apply(c -> Stream.of(counts).mapToInt(row -> row[c]).sum()),
+        byClass.apply(c -> counts[c][c]),
+        OptionalDouble.empty());
+  }
+
+  /** How good the answers to labelled samples are, such as {@code accuracy 0.9485}. */
+  public String score(int[] samples) {
+    return inputs.target().isPresent()
+        ? format("mean absolute error %s", Notation.plain(meanError(samples), 4))
+        : format("accuracy %.4f", 1 - meanError(samples));
+  }
+
+  /** The same for all labelled samples. */
+  public String score() {
+    return score(labelled());
+  }
+}

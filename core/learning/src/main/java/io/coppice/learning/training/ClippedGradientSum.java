@@ -1,0 +1,67 @@
+package io.coppice.learning.training;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import java.util.Arrays;
+
+/**
+ * An agent's part of a round with differential privacy: minus the sum of the gradients of all
+ * records, each cut to length 1. Whatever the network does, a record adds at most that length.
+ *
+ * @param numbers of the active parameters. They are whole, because a sum of floats would let one
+ *     record change how the others are rounded
+ * @param leftOut records whose gradient is not a number
+ */
+@SuppressWarnings("ArrayRecordComponent") // the vector of a model: handed over, never compared
+public record ClippedGradientSum(long[] numbers, int leftOut) {
+
+  /** More than all rounding errors of the length, and of the noise that it is compared with. */
+  private static final double MARGIN = 1 - 1e-6;
+
+  /**
+   * @param trainer for batches of one sample
+   * @param sensitivity the number that stands for length 1, at most 2^30
+   */
+  public static ClippedGradientSum of(
+      LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {
+    // All records share these vectors: collecting one for each took longer than the training.
+    float[] before = mask.appliedTo(model);
+    float[] after = before.clone();
+    float[] step = new float[model.length];
+    // Samples without a known label are computed, too. Otherwise the time would count a class.
+    float[] discarded = new float[model.length];
+    long[] numbers = new long[model.length];
+    int leftOut = 0;
+    for (int[] samples : data.records()) {
+      Arrays.fill(step, 0);
+      for (int sample : samples) {
+        trainer.step(data, sample, before, mask, after);
+        addChange(before, after, data.isKnown(sample) ? step : discarded);
+      }
+      leftOut += add(step, sensitivity, numbers) ? 0 : 1;
+    }
+    return new ClippedGradientSum(
+        Arrays.stream(mask.activeIndexes()).mapToLong(i -> numbers[i]).toArray(), leftOut);
+  }
+
+  private static void addChange(float[] before, float[] after, float[] step) {
+    for (int i = 0; i < step.length; i++) {
+      step[i] += after[i] - before[i];
+    }
+  }
+
+  private static boolean add(float[] step, double sensitivity, long[] numbers) {
+    double squares = 0;
+    for (double value : step) {
+      squares += value * value;
+    }
+    if (!Double.isFinite(squares)) {
+      return false;
+    }
+    float scale = Math.nextDown((float) (MARGIN * sensitivity / Math.max(1, Math.sqrt(squares))));
+    for (int i = 0; i < step.length; i++) {
+      numbers[i] += (int) (step[i] * scale); // towards 0, so the vector never grows
+    }
+    return true;
+  }
+}

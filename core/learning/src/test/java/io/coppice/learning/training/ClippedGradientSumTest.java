@@ -1,0 +1,144 @@
+package io.coppice.learning.training;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.RandomMask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.InitialParameters;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.OnnxNetwork;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Without a record, the sum changes by at most the reach. The whole guarantee rests on that. */
+class ClippedGradientSumTest {
+
+  private static final double REACH = 13_107.2;
+  private static final float[] SIZES = {
+    1, 1e-3f, Float.NaN, 1e3f, 1e38f, 1, Float.POSITIVE_INFINITY, 1e18f, 1
+  };
+
+  @TempDir private Path directory;
+
+  private static long[] sum(Architecture network, Dataset data, float[] model, Mask mask) {
+    LocalTrainer trainer = new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1);
+    return ClippedGradientSum.of(trainer, data, model, mask, REACH).numbers();
+  }
+
+  private static double length(long[] numbers) {
+    return Math.sqrt(Arrays.stream(numbers).mapToDouble(n -> (double) n * n).sum());
+  }
+
+  /** Each record is computed alone as well, so one that leaves a trace in the network shows. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "logistic",
+        "mlp",
+        "lenet5",
+        "cnn_groupnorm_excitation",
+        "cnn_padded",
+        "cnn_densely_connected",
+        "mlp_layernorm_gelu"
+      })
+  void everyRecordAddsALimitedPartOfItsOwn(String name) {
+    Architecture network =
+        name.contains("_")
+            ? OnnxNetwork.read(Path.of("src/test/resources/onnx", name + ".onnx")).architecture()
+            : new Architecture(name, 1, 16, 16, 3);
+    Random random = new Random(name.hashCode());
+    Dataset.Shape shape =
+        new Dataset.Shape(network.channels(), network.height(), network.width(), 2);
+    float[][] images = new float[SIZES.length][shape.imageSize()];
+    for (int i = 0; i < images.length * shape.imageSize(); i++) {
+      images[i % images.length][i / images.length] =
+          SIZES[i % images.length] * (float) random.nextGaussian();
+    }
+    Dataset data = Dataset.ofFloats(shape, images, random.ints(images.length, 0, 2).toArray());
+    float[] model = new float[network.layout().size()];
+    for (double density : new double[] {1, 0.6, 0.05}) {
+      for (int i = 0; i < model.length; i++) {
+        model[i] = (float) random.nextGaussian(0, 0.1 / density);
+      }
+      Mask mask = RandomMask.of(network.layout(), density, 1);
+      long[] rest = sum(network, data, model, mask);
+      double longest = 0;
+      for (int record = 0; record < data.size(); record++) {
+        long[] own = sum(network, data.subset(new int[] {record}), model, mask);
+        longest = Math.max(longest, length(own));
+        Arrays.setAll(rest, i -> rest[i] - own[i]);
+      }
+      assertThat(longest).isBetween(0.8 * REACH, REACH);
+      assertThat(length(rest)).isZero();
+    }
+  }
+
+  private Dataset table(String header, int rows, IntFunction<String> row) throws IOException {
+    Path file = directory.resolve("table.csv");
+    Files.write(
+        file, Stream.concat(Stream.of(header), IntStream.range(0, rows).mapToObj(row)).toList());
+    return Datasets.open(file, Split.TRAIN);
+  }
+
+  @Test
+  void allRowsOfAPersonAreOneRecordWhateverTheRunSays() throws IOException {
+    Dataset all =
+        table(
+            "patient,x,label",
+            90,
+            i -> "P" + i % 30 + "," + (90 + i) + ".5," + (i % 30 == 7 ? 7 : i % 2));
+    DataSpec crafted = all.spec().withoutRamps().with(List.of("7", "nobody"), List.of());
+    Dataset fitted = all.fitByRecord(crafted, new Shape(1, 1, 1));
+    assertThat(fitted.records()).hasDimensions(30, 3);
+    assertThat(fitted.aboutRecords()).contains("the same patient");
+
+    Architecture network = new Architecture("logistic", 1, 1, 1, 2);
+    float[] model = InitialParameters.of(network, 1);
+    model[model.length - 1] = 50; // it is sure of the wrong class
+    assertThat(length(sum(network, fitted, model, Mask.full(network.layout()))))
+        .isBetween(0.99 * REACH, REACH);
+    Dataset unknown =
+        all.fitByRecord(crafted.with(List.of("a", "b"), List.of()), new Shape(1, 1, 1));
+    assertThat(sum(network, unknown, model, Mask.full(network.layout()))).containsOnly(0);
+  }
+
+  @Test
+  void equalRowsWithoutANameStayApart() throws IOException {
+    assertThat(table("x,label", 60, i -> i % 3 + ".5," + i % 2).records().length).isEqualTo(60);
+    assertThat(
+            table("patient,x,label", 60, i -> (i < 20 ? "P" + i / 2 : "") + ",1.5," + i % 2)
+                .records()
+                .length)
+        .isEqualTo(50);
+  }
+
+  @Test
+  void windowsMustNotShareRowsOrPeople() throws IOException {
+    for (String options : List.of("{window: 4, stride: 2}", "{window: 5}")) {
+      Files.writeString(directory.resolve("data.yaml"), options);
+      Dataset series = table("patient,x,label", 80, i -> "P" + i / 4 + "," + i + ".5," + i / 4 % 2);
+      assertThatThrownBy(
+              () ->
+                  series.fitByRecord(series.spec().withoutRamps(), new Shape(1, 1, series.width())))
+          .hasMessageStartingWith("With privacy.epsilon, ");
+    }
+  }
+}

@@ -1,0 +1,305 @@
+package io.coppice.run.view;
+
+import static io.coppice.run.user.Figures.decimals;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Target;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.learning.training.Metrics;
+import io.coppice.learning.training.NumberMetrics;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.RoundEvaluated;
+import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * How good a model is, for people. The figures that say most come first: where a class is rare,
+ * accuracy says little. Every figure stands beside that of the simplest guess.
+ */
+public final class MetricsSummary {
+
+  /** The recall of more classes would not fit on a line. */
+  private static final int MOST_CLASSES = 10;
+
+  /** A difference of up to so many standard errors counts as chance. */
+  private static final double CHANCE = 2;
+
+  /** Smaller differences of scores do not matter, however many samples prove them. */
+  private static final double NEGLIGIBLE = 0.01;
+
+  /** Share by which the loss may rise, because longer training makes a model too sure. */
+  private static final double HARMLESS_RISE = 0.15;
+
+  /** Times the loss of guessing. Accurate models with noise reach about half of that. */
+  private static final double DIVERGED = 4;
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  private final RunDefinition run;
+  private final RoundEvaluated evaluated;
+
+  /** Null in older records. */
+  private final Metrics answers;
+
+  /** Null until a name is needed. */
+  private DataSpec data;
+
+  public MetricsSummary(RunDefinition run, RoundEvaluated evaluated) {
+    this.run = run;
+    this.evaluated = evaluated;
+    this.answers = EvaluationRecords.answers(evaluated).orElse(null);
+  }
+
+  /** The round after which the model was evaluated; -1 for the first weights. */
+  public int round() {
+    return evaluated.getRound();
+  }
+
+  /** Accuracy, or R² of predicted numbers. */
+  public double accuracy() {
+    return EvaluationRecords.accuracy(evaluated);
+  }
+
+  public RoundEvaluated evaluated() {
+    return evaluated;
+  }
+
+  public double loss() {
+    return evaluated.getLoss();
+  }
+
+  private DataSpec data() {
+    data = data == null ? run.dataSpec() : data;
+    return data;
+  }
+
+  /** All figures but those of single classes, the most important first. */
+  private List<String> figures() {
+    List<String> figures = new ArrayList<>();
+    switch (answers) {
+      case ClassMetrics classes -> addClasses(classes, figures);
+      case NumberMetrics numbers -> addNumbers(numbers, figures);
+      case null -> {
+        if (isJudged()) {
+          figures.add("accuracy " + decimals(evaluated.getAccuracy(), 4));
+        }
+      }
+    }
+    figures.add("loss " + decimals(evaluated.getLoss(), 4));
+    return figures;
+  }
+
+  private void addClasses(ClassMetrics classes, List<String> figures) {
+    classes
+        .rare()
+        .ifPresent(
+            rare -> {
+              figures.add("balanced accuracy " + decimals(classes.balancedAccuracy(), 4));
+              figures.add("F1 " + decimals(classes.f1(rare), 4) + " (" + name(rare) + ")");
+            });
+    classes.auc().ifPresent(auc -> figures.add("AUC " + decimals(auc, 4)));
+    int largest = classes.largest();
+    figures.add(
+        String.format(
+            "accuracy %s (always %s: %s)",
+            decimals(classes.accuracy(), 4), name(largest), decimals(classes.share(largest), 4)));
+  }
+
+  private void addNumbers(NumberMetrics numbers, List<String> figures) {
+    figures.add(
+        String.format(
+            "mean absolute error %s (always the mean: %s)",
+            inUnit(numbers.error()), inUnit(numbers.distance())));
+    numbers.r2().ifPresent(r2 -> figures.add("R² " + decimals(r2, 4)));
+  }
+
+  private String inUnit(double value) {
+    return Figures.digits(value, 4) + (unit().isEmpty() ? "" : " " + unit());
+  }
+
+  /** The definition of a network that Coppice cannot compute need not describe its outputs. */
+  private String unit() {
+    return data().target().map(Target::unit).orElse("");
+  }
+
+  private String name(int label) {
+    List<String> classes = data().classes();
+    return label < classes.size() ? classes.get(label) : String.valueOf(label);
+  }
+
+  /**
+   * The recall of each class, such as {@code 99 % of healthy, 69 % of ill}; empty if there are
+   * many.
+   */
+  public Optional<String> recall() {
+    return answers instanceof ClassMetrics classes && classes.samples().size() <= MOST_CLASSES
+        ? Optional.of(
+            IntStream.range(0, classes.samples().size())
+                .mapToObj(label -> recall(classes.recall(label)) + " of " + name(label))
+                .collect(Collectors.joining(", ")))
+        : Optional.empty();
+  }
+
+  private static String recall(OptionalDouble share) {
+    return share.isPresent() ? decimals(100 * share.getAsDouble(), 0) + " %" : "no samples";
+  }
+
+  /** Whether there is a {@link #score}. Otherwise only the loss is known. */
+  public boolean isJudged() {
+    return !Double.isNaN(score());
+  }
+
+  /**
+   * The figure to compare models by, at most 1: accuracy, balanced accuracy where a class is rare,
+   * or R² of predicted numbers.
+   */
+  public double score() {
+    return switch (answers) {
+      case ClassMetrics classes when classes.rare().isPresent() -> classes.balancedAccuracy();
+      case null, default -> EvaluationRecords.accuracy(evaluated);
+    };
+  }
+
+  /** The name of {@link #score}. */
+  public String scoreName() {
+    return switch (answers) {
+      case ClassMetrics classes when classes.rare().isPresent() -> "balanced accuracy";
+      case NumberMetrics _ -> "R²";
+      case null, default -> "accuracy";
+    };
+  }
+
+  int samples() {
+    return evaluated.getSamples();
+  }
+
+  /**
+   * Whether this model is worse than another one on the same test data, by more than chance. On few
+   * samples the loss shows that sooner than the score. But noise raises the loss of good models,
+   * too.
+   */
+  boolean isWorseThan(MetricsSummary other) {
+    double fall = other.score() - score();
+    double harmless = Math.max(HARMLESS_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
+    return fall > Math.max(NEGLIGIBLE, CHANCE * other.standardError())
+        || (!(fall < 0) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
+  }
+
+  public Optional<ClassMetrics> classes() {
+    return answers instanceof ClassMetrics found ? Optional.of(found) : Optional.empty();
+  }
+
+  /** Whether the loss is far above that of giving all classes the same probability. */
+  boolean hasDiverged() {
+    return run.isComputable()
+        && answers instanceof ClassMetrics classes
+        && loss() > DIVERGED * Math.log(Math.max(2, classes.samples().size()));
+  }
+
+  /** Of the score. Errors of predicted numbers are taken to be normal. */
+  private double standardError() {
+    return switch (answers) {
+      case NumberMetrics _ -> (1 - score()) * Math.sqrt(2.0 / samples());
+      case ClassMetrics classes when classes.rare().isPresent() -> {
+        DoubleSummaryStatistics variances =
+            IntStream.range(0, classes.samples().size())
+                .filter(c -> classes.recall(c).isPresent())
+                .mapToDouble(
+                    c -> variance(classes.recall(c).orElseThrow(), classes.samples().get(c)))
+                .summaryStatistics();
+        yield Math.sqrt(variances.getSum()) / variances.getCount();
+      }
+      case null, default -> Math.sqrt(variance(score(), samples()));
+    };
+  }
+
+  /** Of a share, after Agresti and Coull (1998): it is not 0 if all answers are right. */
+  private static double variance(double share, int samples) {
+    double smoothed = (share * samples + 2) / (samples + 4.0);
+    return smoothed * (1 - smoothed) / (samples + 4.0);
+  }
+
+  /**
+   * Whether answers that ignore the input would do as well. False if the record cannot tell.
+   *
+   * @param tried of how many models this is the best
+   */
+  boolean isGuessing(long tried) {
+    double errors = Math.sqrt(CHANCE * CHANCE + 2 * Math.log(Math.max(1, tried)));
+    return !Double.isFinite(loss())
+        || switch (answers) {
+          case NumberMetrics numbers ->
+              numbers.squaredError() > (1 - NEGLIGIBLE) * numbers.squaredOffset();
+          case ClassMetrics classes ->
+              classes.share(classes.largest()) < 1 && !classes.beatsChance(errors);
+          case null -> false;
+        };
+  }
+
+  /** All figures as one line. */
+  @Override
+  public String toString() {
+    return String.join(", ", figures());
+  }
+
+  /** Adds the figures of a curve. */
+  void addTo(ObjectNode json) {
+    json.put("loss", evaluated.getLoss());
+    if (!isJudged()) {
+      return;
+    }
+    json.put("score", score());
+    switch (answers) {
+      case ClassMetrics classes -> {
+        json.put("accuracy", classes.accuracy())
+            .put("balancedAccuracy", classes.balancedAccuracy());
+        classes.auc().ifPresent(auc -> json.put("auc", auc));
+      }
+      case NumberMetrics numbers -> {
+        json.put("meanAbsoluteError", numbers.error());
+        numbers.r2().ifPresent(r2 -> json.put("r2", r2));
+      }
+      case null -> json.put("accuracy", evaluated.getAccuracy());
+    }
+  }
+
+  /** Adds all figures, also the simplest guess and those of each class. */
+  public void writeTo(ObjectNode json) {
+    addTo(json);
+    json.put("scoreName", scoreName());
+    switch (answers) {
+      case ClassMetrics classes -> {
+        json.put("largestClass", name(classes.largest()))
+            .put("largestClassShare", classes.share(classes.largest()));
+        classes.rare().ifPresent(rare -> json.put("rarestClass", name(rare)));
+        ArrayNode list = json.putArray("classes");
+        IntStream.range(0, classes.samples().size())
+            .forEach(label -> list.add(json(classes, label)));
+      }
+      case NumberMetrics numbers ->
+          json.put("meanAbsoluteErrorOfMean", numbers.distance()).put("unit", unit());
+      case null -> {}
+    }
+  }
+
+  private ObjectNode json(ClassMetrics classes, int label) {
+    ObjectNode one =
+        JSON.createObjectNode()
+            .put("name", name(label))
+            .put("samples", classes.samples().get(label));
+    classes
+        .recall(label)
+        .ifPresent(recall -> one.put("recall", recall).put("f1", classes.f1(label)));
+    return one;
+  }
+}

@@ -1,0 +1,84 @@
+package io.coppice.run.view;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.user.Figures;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * What differential privacy promises about a run and its model, in plain words. A model also knows
+ * what the earlier runs of its series have learnt, so they count, too.
+ *
+ * @param muSquared the square of mu, of the whole series; 0 if the run has no differential privacy
+ * @param limits sentences on what the promise covers
+ */
+public record PrivacyGuarantee(double muSquared, List<String> limits) {
+
+  /**
+   * @param all the runs of the log; asked only for a run with differential privacy that continues
+   *     another one
+   */
+  public static PrivacyGuarantee of(RunDefinition run, Supplier<List<RunDefinition>> all) {
+    if (!run.hasDifferentialPrivacy()) {
+      return new PrivacyGuarantee(0, List.of());
+    }
+    Map<String, RunDefinition> others = new HashMap<>();
+    run.continuesFrom().ifPresent(_ -> all.get().forEach(one -> others.put(one.id(), one)));
+    List<String> limits = new ArrayList<>();
+    List<String> counted = new ArrayList<>();
+    List<String> bare = new ArrayList<>();
+    double muSquared = 0;
+    for (RunDefinition one = run; one != null; ) {
+      (one.hasDifferentialPrivacy() ? counted : bare).addFirst(one.id());
+      muSquared +=
+          one.hasDifferentialPrivacy()
+              ? GaussianAccountant.muSquared(one.definition().getPrivacy().getEpsilon())
+              : 0;
+      var from = one.continuesFrom();
+      if (from.isEmpty() && one.definition().getModel() != null) {
+        limits.add("Records that the first weights were trained on are not protected.");
+      } else if (from.isPresent() && !others.containsKey(from.get().getRun())) {
+        limits.add(
+            "Run %s came before, and is not counted: it is not here."
+                .formatted(from.get().getRun()));
+      }
+      one = from.map(earlier -> others.remove(earlier.getRun())).orElse(null);
+    }
+    if (counted.size() > 1) {
+      limits.addFirst("That is for these runs together: " + Figures.list(counted, 12) + ".");
+    }
+    if (!bare.isEmpty()) {
+      limits.addFirst("Records of " + Figures.list(bare, 12) + " are not protected.");
+    }
+    limits.add(
+        "Not covered: other runs on the same records, test data, and the means, words and class"
+            + " shares in the definition.");
+    return new PrivacyGuarantee(muSquared, limits);
+  }
+
+  /** Sentences about a run; none if it has no differential privacy. */
+  public List<String> promise() {
+    return lines("Single records are protected (epsilon %s, delta 1e-5).");
+  }
+
+  /** Sentences about its model. */
+  public List<String> ofModel() {
+    return lines(
+        "Trained with differential privacy for single records: epsilon %s, delta 1e-5, one honest"
+            + " keeper assumed.");
+  }
+
+  private List<String> lines(String start) {
+    String first =
+        start.formatted(GaussianAccountant.epsilonText(muSquared))
+            + " Was a record used? An attacker who knows all other data guesses right at most "
+            + (int) Math.ceil(100 * GaussianAccountant.rightGuesses(muSquared))
+            + " % of the time. Chance is 50 %.";
+    return muSquared == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
+  }
+}

@@ -1,0 +1,244 @@
+package io.coppice.partner.card;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.PlainText;
+import io.coppice.schemas.Resources;
+import java.util.DoubleSummaryStatistics;
+import java.util.Locale;
+import java.util.function.Function;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
+import java.util.stream.DoubleStream;
+import java.util.stream.Stream;
+
+/** A model card as one HTML file without scripts, so that people can mail and print it. */
+final class CardPage {
+
+  /** Nobody can read a larger confusion matrix. The JSON has it. */
+  private static final int MOST_CLASSES = 30;
+
+  private final StringBuilder html = new StringBuilder(Resources.text(CardPage.class, "card.html"));
+
+  String of(JsonNode card, String summary) {
+    JsonNode data = card.path("data");
+    JsonNode columns = data.path("columns");
+    add(
+        "<p class=soft>Model card%s</p>",
+        card.has("own") ? ". Your own copy: it has figures of your data." : "");
+    add("<h1>%s</h1><p>%s</p>", card.path("run"), summary);
+    card.path("warnings").forEach(warning -> add("<p class=warning>%s</p>", warning));
+    add("<dl>");
+    fact(
+        "Predicts",
+        data.path("label").asText("label")
+            + ": "
+            + (data.has("target")
+                ? "a number " + data.at("/target/unit").asText().replaceFirst(".+", "in $0")
+                : list(data.path("classes"), JsonNode::asText)));
+    fact(
+        "From",
+        columns.isEmpty()
+            ? list(card.path("input"), JsonNode::asText).replace(",", " x")
+                + " values (channels, height, width)"
+            : list(columns, CardPage::column));
+    fact(
+        "Trained by",
+        list(
+                card.path("trainers"),
+                one ->
+                    one.path("name").asText()
+                        + (one.has("samples")
+                            ? " (" + Figures.count(one.get("samples").asInt(), "sample") + ")"
+                            : ""))
+            + (card.path("secureAggregation").asBoolean()
+                ? ". A private run does not tell how many samples each has."
+                : ""));
+    int window = card.at("/input/2").asInt();
+    fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows");
+    fact("Date", card.path("trained").asText().replaceFirst("T.*", ""));
+    fact(
+        "Network",
+        card.path("network").asText()
+            + ", "
+            + Figures.count(card.path("activeParameters").asLong(), "active parameter"));
+    add("</dl>");
+    results(
+        "On your data",
+        card.path("own"),
+        card.at("/own/unseen").asBoolean()
+            ? ""
+            : "If the model has trained on them, they flatter it.");
+    results(
+        "On the run's test data",
+        card.path("public"),
+        "The log reports these figures; no audit covers them."
+            + (card.has("adapted") ? " They are of the common model." : "")
+            + (card.at("/public/prunedSince").asBoolean()
+                ? " The model was pruned once more after this test."
+                : ""));
+    if (!card.has("own")) {
+      add(
+          "<p class=soft>The log has only totals. For calibration and all confusions, add <code>--data</code> when you fetch the model.</p>");
+    }
+    add("<h2>Privacy and origin</h2><dl>");
+    if (card.has("secureAggregation")) {
+      fact(
+          "Updates",
+          card.get("secureAggregation").asBoolean()
+              ? "Secure aggregation: the log shows only their sums."
+              : "Open: readers of the log see each agent's updates.");
+    }
+    fact(
+        "Records",
+        card.path("privacy").asText().isEmpty()
+            ? "No differential privacy: the model may reveal single records."
+            : card.get("privacy").asText());
+    fact("Lineage", list(card.path("lineage"), JsonNode::asText).replace(", ", " ← "));
+    fact("Seal", card.path("seal").asText());
+    fact("SHA-256", card.path("sha256").asText());
+    fact("Verification", card.path("verification").asText());
+    fact("The run", card.path("assessment").asText());
+    return html + "</dl>\n";
+  }
+
+  private static String column(JsonNode column) {
+    JsonNode knots = column.at("/ramps/knots");
+    String values =
+        knots.isEmpty()
+            ? list(column.path("values"), JsonNode::asText)
+            : Notation.plain(knots.get(0).asDouble())
+                + " to "
+                + Notation.plain(knots.get(knots.size() - 1).asDouble());
+    return column.path("name").asText() + (values.isEmpty() ? "" : " (" + values + ")");
+  }
+
+  private void results(String title, JsonNode test, String caveat) {
+    if (test.isMissingNode()) {
+      return;
+    }
+    add(
+        "<h2>%s</h2><p class=soft>%,d samples. %s Brackets and bars are 95 %% confidence intervals for independent samples.</p><dl>",
+        title, test.path("samples").asInt(), caveat);
+    fact("Accuracy", estimate(test.path("accuracy")));
+    fact("Mean absolute error", estimate(test.path("meanAbsoluteError")));
+    fact("Guessing", number(test.path("guessing")));
+    fact("Mean probability", number(test.path("meanConfidence")));
+    fact("AUC", number(test.path("auc")));
+    fact(
+        "Left out",
+        test.path("leftOut").asInt() == 0 ? "" : test.get("leftOut") + " without a known label");
+    add("</dl>");
+    JsonNode classes = test.path("classes");
+    if (!classes.isEmpty()) {
+      add("<figure><table><tr class=soft><th>class<th>samples<th>recall<th>precision");
+      classes.forEach(
+          one ->
+              add(
+                  "<tr><th>%s<td>%,d<td>%s<td>%s",
+                  one.path("name"),
+                  one.path("samples").asInt(),
+                  estimate(one.path("recall")),
+                  estimate(one.path("precision"))));
+      add("</table></figure>");
+    }
+    add("<div class=pictures>");
+    if (test.has("confusion") && classes.size() <= MOST_CLASSES) {
+      confusion(test.get("confusion"), classes);
+    }
+    if (test.has("calibration")) {
+      calibration(test.get("calibration"), classes.isEmpty());
+    }
+    add("</div>");
+  }
+
+  private void confusion(JsonNode counts, JsonNode classes) {
+    add(
+        "<figure><figcaption>Confusion matrix: true classes in rows, answers in columns.</figcaption><table class=matrix><tr><th>");
+    classes.forEach(one -> add("<th>%s", one.path("name")));
+    for (int row = 0; row < classes.size(); row++) {
+      add("<tr><th>%s", classes.get(row).path("name"));
+      double samples = Math.max(1, classes.get(row).path("samples").asInt());
+      for (int c = 0; c < classes.size(); c++) {
+        int count = counts.path(row).path(c).asInt();
+        add(
+            "<td style='--colour: var(--%s); --share: %.2f'>%,d",
+            c == row ? "leaf" : "bad", Math.sqrt(count / samples), count);
+      }
+    }
+    add("</table></figure>");
+  }
+
+  private void calibration(JsonNode bins, boolean areNumbers) {
+    DoubleSummaryStatistics range =
+        (areNumbers
+                ? bins.valueStream().flatMap(JsonNode::valueStream).mapToDouble(JsonNode::asDouble)
+                : DoubleStream.of(0, 1))
+            .summaryStatistics();
+    double span = Math.max(range.getMax() - range.getMin(), Double.MIN_NORMAL);
+    ToDoubleFunction<JsonNode> place = value -> 100 * (value.asDouble() - range.getMin()) / span;
+    add(
+        """
+   <figure><figcaption>Calibration: below the diagonal, the model %s.</figcaption>
+   <svg viewBox='-16 -110 128 126' role=img aria-label='Reliability diagram'>
+   <path d='M0 -100V0H100'/><path d='M0 0L100 -100' stroke-dasharray='2'/>
+   <text x=50 y=14>%s</text><text x=50 y=-11 transform='rotate(-90)'>%s</text>""",
+        areNumbers ? "answers too high" : "is too sure",
+        areNumbers ? "predicted" : "probability of the answer",
+        areNumbers ? "observed" : "share of right answers");
+    for (int at = 0; at <= 100; at += 50) {
+      add(
+          "<text x=%d y=8>%s</text><text x=%1$d y=-5 transform='rotate(-90)'>%2$s</text>",
+          at, Notation.plain(Moments.rounded(range.getMin() + span * at / 100, 3)));
+    }
+    for (JsonNode bin : bins) {
+      add(
+          "<path class=bin d='M%.1f -%.1fV-%.1f'/><circle class=bin r=1.2 cx='%1$.1f' cy='-%4$.1f'/>",
+          Stream.of("predicted", "low", "high", "value")
+              .map(bin::path)
+              .map(place::applyAsDouble)
+              .toArray());
+    }
+    add("</svg></figure>");
+  }
+
+  /** Such as {@code 0.775 (0.625 to 0.877)}; empty if there is none. */
+  static String estimate(JsonNode of) {
+    return of.isEmpty()
+        ? ""
+        : "%s (%s to %s)"
+            .formatted(number(of.path("value")), number(of.path("low")), number(of.path("high")));
+  }
+
+  private static String number(JsonNode value) {
+    return value.isNumber() ? Figures.digits(value.asDouble(), 3) : "";
+  }
+
+  private static String list(JsonNode items, Function<JsonNode, String> text) {
+    return items.valueStream().map(text).collect(Collectors.joining(", "));
+  }
+
+  private void fact(String name, String text) {
+    if (!text.isEmpty()) {
+      add("<dt>%s<dd>%s", name, text);
+    }
+  }
+
+  /**
+   * Strangers choose the names, so all texts are escaped. None of theirs may go into an attribute.
+   */
+  private void add(String format, Object... values) {
+    Object[] escaped =
+        Stream.of(values)
+            .map(value -> value instanceof JsonNode node ? node.asText() : value)
+            .map(
+                value ->
+                    value instanceof String text
+                        ? PlainText.line(text).replace("&", "&amp;").replace("<", "&lt;")
+                        : value)
+            .toArray();
+    html.append(String.format(Locale.ROOT, format, escaped)).append('\n');
+  }
+}

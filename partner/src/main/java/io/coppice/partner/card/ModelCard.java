@@ -1,0 +1,255 @@
+package io.coppice.partner.card;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.run.user.Digests;
+import io.coppice.run.user.Figures;
+import io.coppice.run.view.Assessment;
+import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.RunFinished;
+import io.coppice.schemas.WholeFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+
+/**
+ * A model with its card (Mitchell et al., "Model Cards for Model Reporting", 2019). The card has
+ * only what is public in the log, until {@link #testOn} makes it its owner's copy.
+ *
+ * @param json as in docs/model-files.md; the methods add to it
+ */
+public record ModelCard(TrainedModel model, ObjectNode json) {
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final Duration OLD = Duration.ofDays(183);
+
+  /** With fewer test samples, even the standard error of the accuracy may exceed 0.05. */
+  private static final int FEW = 100;
+
+  /** The card of a model whose history is unknown. */
+  public static ModelCard of(TrainedModel model) {
+    ObjectNode json =
+        JSON.createObjectNode()
+            .put("run", model.run())
+            .put("round", model.round())
+            .put("network", model.architecture().network())
+            .put("activeParameters", model.mask().activeParameters())
+            .put("privacy", model.privacy())
+            .put("verification", "Not verified; 'coppice result' does that.");
+    json.set("data", model.data().toJson());
+    Architecture network = model.architecture();
+    json.putArray("input").add(network.channels()).add(network.height()).add(network.width());
+    json.putArray("warnings");
+    return new ModelCard(model, json);
+  }
+
+  /** The card of a run's model. */
+  public static ModelCard of(TrainedModel model, Log log, RunView view) {
+    RunDefinition run = view.run();
+    ModelCard card = of(model);
+    ObjectNode json = card.json;
+    json.put(
+        "trained",
+        view.finished()
+            .map(RunFinished::getFinishedAt)
+            .orElse(run.definition().getCreatedAt())
+            .toString());
+    view.finished().ifPresent(_ -> json.put("seal", view.seal()));
+    run.lineage(log.runs()).forEach(json.putArray("lineage")::add);
+    json.put("secureAggregation", run.isPrivate())
+        .put("differentialPrivacy", run.hasDifferentialPrivacy());
+    ArrayNode trainers = json.putArray("trainers");
+    if (run.isPrivate()) {
+      run.partnersOf(view.agents()).stream()
+          .sorted()
+          .forEach(name -> trainers.addObject().put("name", name));
+    } else {
+      view.agents()
+          .forEach(
+              name -> trainers.addObject().put("name", name).put("samples", view.samplesOf(name)));
+    }
+    Optional<MetricsSummary> verdict =
+        view.round(model.round())
+            .flatMap(RoundProgress::verdict)
+            .or(view::firstVerdict)
+            .filter(found -> found.round() == model.round());
+    verdict.ifPresent(
+        found ->
+            Results.write(
+                found.evaluated(),
+                model.data().classes(),
+                json.putObject("public")
+                    .put("prunedSince", model.mask().density() < found.evaluated().getDensity())));
+    run.algorithm().remarks(run, model).forEach(card::warn);
+    Assessment assessment = Assessment.of(view);
+    boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
+    if (assessment.level() == Assessment.Level.USELESS || (assessment.isWarning() && !isBest)) {
+      card.warn(assessment.text());
+    } else if (verdict.isEmpty()) {
+      card.warn("The run has not tested this model.");
+    } else {
+      json.put("assessment", assessment.text());
+    }
+    return card;
+  }
+
+  /**
+   * Reads an ONNX file, and the card beside it if that belongs to it.
+   *
+   * @throws DataFormatException if the model cannot be read
+   */
+  public static ModelCard read(Path file) {
+    try {
+      Path real = file.toRealPath(); // a link may change between the two files
+      if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
+          && json.path("sha256").asText().equals(digest(real))) {
+        return new ModelCard(OnnxFile.read(real), json);
+      }
+      return of(OnnxFile.read(file))
+          .warn("The card beside the model is of another one, so age and accuracy are unknown.");
+    } catch (IOException e) {
+      return of(OnnxFile.read(file))
+          .warn("The model came without a readable card, so its age and accuracy are unknown.");
+    }
+  }
+
+  private static String digest(Path file) throws IOException {
+    return Digests.sha256(Files.readAllBytes(file));
+  }
+
+  public ModelCard warn(String sentence) {
+    json.withArray("warnings").add(sentence);
+    return this;
+  }
+
+  /** Says in a sentence who has checked the model. */
+  public ModelCard verified(String how) {
+    json.put("verification", how);
+    return this;
+  }
+
+  /**
+   * The card of the model after its owner has trained it further. Public figures remain those of
+   * the common model.
+   */
+  public ModelCard adapted(TrainedModel own) {
+    return new ModelCard(
+        own,
+        json.deepCopy()
+            .put("adapted", true)
+            .put("differentialPrivacy", false)
+            .put("privacy", own.privacy()));
+  }
+
+  /**
+   * Adds figures on the owner's data, and returns the score for people.
+   *
+   * @param data as they were read
+   * @param isUnseen whether it is certain that no run has trained on them
+   * @throws IllegalArgumentException if they do not fit the model, or have no labels
+   */
+  public String testOn(Dataset data, boolean isUnseen) {
+    Predictions answers = new Predictions(model, data);
+    int[] labelled = answers.labelled();
+    checkArgument(labelled.length > 0, "No sample has a label that the model knows.");
+    Results.write(answers, model.data().classes(), json.putObject("own").put("unseen", isUnseen));
+    return answers.score(labelled) + ", " + Figures.count(labelled.length, "sample");
+  }
+
+  /** Whether the run has evaluated the model. */
+  public boolean isTested() {
+    return json.has("public");
+  }
+
+  /** The fair test that is closest to the owner's data; a missing node if there is none. */
+  private JsonNode test() {
+    return json.path(json.at("/own/unseen").asBoolean() ? "own" : "public");
+  }
+
+  /** On test data; empty if it is unknown, or the model predicts a number. */
+  public OptionalDouble accuracy() {
+    JsonNode value = test().at("/accuracy/value");
+    return value.isNumber() ? OptionalDouble.of(value.asDouble()) : OptionalDouble.empty();
+  }
+
+  /** Origin and quality, in one sentence. */
+  public String summary() {
+    String score =
+        test().has("accuracy")
+            ? "accuracy " + CardPage.estimate(test().get("accuracy"))
+            : "mean absolute error " + CardPage.estimate(test().path("meanAbsoluteError"));
+    return "Model of run %s, %s%s."
+        .formatted(
+            model.run(),
+            model.round() < 0 ? "as it began" : "after round " + model.round(),
+            test().has("accuracy") || test().has("meanAbsoluteError")
+                ? ": %s on %s%s"
+                    .formatted(
+                        score,
+                        Figures.count(test().path("samples").asInt(), "test sample"),
+                        json.has("adapted") && !test().has("unseen")
+                            ? ", before it was adapted"
+                            : "")
+                : "");
+  }
+
+  /** What speaks against the model. */
+  public List<String> warnings() {
+    return json.path("warnings").valueStream().map(text -> "Warning: " + text.asText()).toList();
+  }
+
+  /** What to tell somebody who uses the model at this time. */
+  public List<String> notes(Instant now) {
+    List<String> notes = new ArrayList<>(List.of(summary()));
+    if (accuracy().isPresent() && test().path("samples").asInt() < FEW) {
+      notes.add("So few test samples cannot show whether its probabilities are right.");
+    }
+    notes.addAll(warnings());
+    Duration age =
+        Duration.between(Instant.parse(json.path("trained").asText(now.toString())), now);
+    if (age.compareTo(OLD) > 0) {
+      notes.add(
+          "Warning: The model is %d days old; test it on recent data with labels."
+              .formatted(age.toDays()));
+    }
+    return notes;
+  }
+
+  /** Writes the model as ONNX, then its card, and returns the page. */
+  public Path write(Path file) throws IOException {
+    WholeFile.write(
+        file, part -> OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), part));
+    return writeBeside(file);
+  }
+
+  /** Writes the card for a file that holds the model, and returns the page. */
+  public Path writeBeside(Path file) throws IOException {
+    String text = json.put("sha256", digest(file)).toPrettyString();
+    String html = new CardPage().of(JSON.readTree(text), summary());
+    Path page = Path.of(file + ".card.html");
+    WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
+    WholeFile.write(page, part -> Files.writeString(part, html));
+    return page;
+  }
+}

@@ -1,0 +1,99 @@
+package io.coppice.partner.models;
+
+import static io.coppice.learning.Preconditions.unless;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.Metrics;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.log.Log;
+import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.RoundProgress;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Finds swapped labels: a model that does well on the test data, and the opposite on a partner's.
+ * Only the owner may hear of it. A refusal or a metric would tell the operator about the data.
+ */
+public final class LabelCheck {
+
+  /** Enough for a clear result, and quick on a small device. */
+  private static final int MOST_SAMPLES = 1000;
+
+  private static final int LEAST_OF_CLASS = 10;
+  private static final double GOOD_AUC = 0.65;
+  private static final double LOW_RECALL = 0.2;
+  private static final double GOOD_RECALL = 0.7;
+
+  private LabelCheck() {}
+
+  /**
+   * Tests a run's best model on a partner's data. What it reads from the log does not depend on
+   * them.
+   *
+   * @param agreed the same run, or one that continues it: only its way to read the data is agreed
+   * @param data as they were read
+   * @return a warning for the owner; empty also if the run has no tested classifier, or classes are
+   *     new
+   */
+  public static Optional<String> doubt(Log log, RunView view, RunDefinition agreed, Dataset data) {
+    RunDefinition run = view.run();
+    Optional<ClassMetrics> common =
+        view.bestRound().flatMap(RoundProgress::verdict).flatMap(MetricsSummary::classes);
+    if (common.isEmpty()
+        || !run.isComputable()
+        || view.isArchived()
+        || !run.layout().equals(agreed.layout())) {
+      return Optional.empty();
+    }
+    RunModel model = TrainedModels.best(log, view);
+    List<String> classes = run.dataSpec().classes();
+    try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
+      Dataset fitted = agreed.fitToTrain(data);
+      int count = Math.min(fitted.size(), MOST_SAMPLES);
+      int[] some =
+          IntStream.range(0, count).map(i -> (int) ((long) i * fitted.size() / count)).toArray();
+      Metrics own =
+          evaluator.evaluate(model.parameters(), model.mask(), fitted.subset(some)).metrics();
+      return doubt((ClassMetrics) own, common.get(), classes)
+          .map(
+              what ->
+                  "Are your labels swapped? The model of %s %s. Only you are told."
+                      .formatted(run.id(), what));
+    } catch (IllegalArgumentException e) {
+      return Optional.of(
+          "Your labels were not checked with the model of %s: %s"
+              .formatted(run.id(), e.getMessage()));
+    }
+  }
+
+  /** Two classes are judged by their ranking: at a site with sicker patients, one recall is low. */
+  static Optional<String> doubt(ClassMetrics own, ClassMetrics common, List<String> classes) {
+    if (own.auc().isPresent() && common.auc().isPresent()) {
+      double auc = own.auc().getAsDouble();
+      return unless(
+          common.auc().getAsDouble() < GOOD_AUC || auc > 0.5 - 2.5 * own.aucError(),
+          "is worse than guessing on your data: its AUC is %.2f, but %.2f on the test data",
+          auc,
+          common.auc().getAsDouble());
+    }
+    return IntStream.range(0, classes.size())
+        .filter(c -> Math.min(own.samples().get(c), common.samples().get(c)) >= LEAST_OF_CLASS)
+        .filter(c -> own.recall(c).orElseThrow() <= LOW_RECALL)
+        .filter(c -> common.recall(c).orElseThrow() >= GOOD_RECALL)
+        .mapToObj(
+            c ->
+                "recognises %.0f %% of %s in the test data, but %.0f %% of yours"
+                    .formatted(
+                        100 * common.recall(c).orElseThrow(),
+                        classes.get(c),
+                        100 * own.recall(c).orElseThrow()))
+        .findFirst();
+  }
+}

@@ -1,0 +1,208 @@
+package io.coppice.partner.models;
+
+import io.coppice.agent.SharedDevice;
+import io.coppice.consent.DifferencingGuard;
+import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerHome;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.solve.LinearDiscriminant;
+import io.coppice.learning.training.SoloTrainer;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.solve.Solve;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+
+/**
+ * Adapts the model of each run to a partner, and tells it what that is worth beside a model of its
+ * own data alone. It computes only while no run needs the device, and writes nothing to the log.
+ */
+public final class LocalBaseline {
+
+  private static final Duration FIRST_PAUSE = Duration.ofSeconds(2);
+  private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
+
+  private final PartnerHome home;
+  private final Log log;
+  private final SharedDevice device;
+  private final Consumer<String> say;
+  private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
+  private final FinishedRuns finished;
+  private final AtomicBoolean hasRunEnded = new AtomicBoolean(true);
+  private Set<String> active = Set.of();
+  private Instant lastLook = Instant.now();
+  private Duration pause = FIRST_PAUSE;
+
+  public LocalBaseline(PartnerHome home, Log log, SharedDevice device, Consumer<String> say) {
+    this.home = home;
+    this.log = log;
+    this.device = device;
+    this.say = say;
+    finished = new FinishedRuns(home, log, say);
+  }
+
+  /** Takes the runs that the agent works on now. */
+  public void onRuns(Set<String> now) {
+    if (!now.containsAll(active)) {
+      hasRunEnded.set(true);
+    }
+    active = now;
+  }
+
+  /** Plans a test of the last model on the samples that no run has used so far. */
+  public void onNewSamples(Dataset data) {
+    DifferencingGuard lots = new DifferencingGuard(home, data);
+    Instant now = Instant.now();
+    if (lots.used(data, true).size() > 0 && lots.used(data, false).size() > 0) {
+      due.add(() -> last(now).ifPresent(view -> test(view, data, lots)));
+    }
+  }
+
+  public void computeNext(LocalDataSource data) {
+    if (!device.isIdle()) {
+      return;
+    }
+    if (!due.isEmpty()) {
+      due.remove().run();
+    } else if (hasRunEnded.getAndSet(false)) {
+      look(data, FIRST_PAUSE);
+    } else if (lastLook.plus(pause).isBefore(Instant.now())) {
+      look(data, Collections.min(List.of(pause.multipliedBy(2), LONGEST_PAUSE)));
+    }
+  }
+
+  private void look(LocalDataSource data, Duration untilRetry) {
+    lastLook = Instant.now();
+    pause = untilRetry;
+    try {
+      if (finished.takeNew((view, series, card) -> choose(view, series, card, data))) {
+        pause = LONGEST_PAUSE;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The newest run that has trained with this partner, and had ended at a time. */
+  private Optional<RunView> last(Instant at) {
+    return log.runs().reversed().stream()
+        .filter(finished::isOwn)
+        .map(run -> RunView.of(log, run))
+        .filter(view -> view.lastClosedRound() >= 0 && !view.isArchived())
+        .filter(view -> view.finished().filter(end -> end.getFinishedAt().isBefore(at)).isPresent())
+        .findFirst();
+  }
+
+  private void test(RunView view, Dataset data, DifferencingGuard lots) {
+    RunDefinition run = view.run();
+    Dataset fitted = UserError.reading("Your new data do not fit " + run.id(), () -> run.fit(data));
+    Dataset fresh = lots.used(data, false);
+    Dataset others = lots.used(fitted, true);
+    int count = lots.used(fitted, false).size();
+    if (count > 0 && others.size() > 0) {
+      TrainedModel model = TrainedModels.of(log, run, TrainedModels.best(log, view));
+      say.accept(
+          "%s has %s on your %s, and %s on the others."
+              .formatted(
+                  run.id(),
+                  new Predictions(model, fresh).score(),
+                  Figures.count(count, "new sample"),
+                  new Predictions(model, lots.used(data, true)).score()));
+      TrainedModel alone =
+          model.with(run.architecture(), Mask.full(run.layout()), alone(run, others));
+      say.accept(
+          "A model of your earlier data alone has "
+              + new Predictions(alone, fresh).score()
+              + " on the new ones.");
+    }
+  }
+
+  private void choose(RunView view, String series, ModelCard common, LocalDataSource data)
+      throws IOException {
+    RunDefinition run = view.run();
+    if (run.continuesFrom().isEmpty()) {
+      LabelCheck.doubt(log, view, run, data.newest()).ifPresent(say);
+    }
+
+    float[] initial = Personalisation.initial(log, run);
+    Dataset train = data.newest();
+    Optional<Dataset> test = data.test(run, say);
+    new ModelChoice(new ModelStore(home), series, test.orElse(train), test.isPresent(), say)
+        .offer(common, () -> adapt(run, common.model(), initial, train, test));
+  }
+
+  /** Empty if the common model is better. */
+  private Optional<TrainedModel> adapt(
+      RunDefinition run,
+      TrainedModel common,
+      float[] initial,
+      Dataset train,
+      Optional<Dataset> test) {
+    Personalisation found;
+    try {
+      found =
+          Personalisation.of(run, common, initial, train, test, this::awaitIdle).followingScores();
+    } catch (IllegalArgumentException e) {
+      say.accept("Your data cannot adapt " + run.id() + ": " + e.getMessage());
+      return Optional.empty();
+    }
+    say.accept(
+        "%s, %s on %s: alone %s, together %s, adapted %s."
+            .formatted(
+                run.id(),
+                found.metric(),
+                Figures.count(found.tested(), found.isUnseen() ? "test sample" : "sample"),
+                Personalisation.text(found.alone()),
+                Personalisation.text(found.together().score()),
+                Personalisation.text(found.adapted().score())));
+    if (!found.isUnseen()) {
+      say.accept(
+          "The run has trained on these samples, which flatters it. For a fair comparison, keep"
+              + " train.csv and test.csv in one directory.");
+    }
+    say.accept(
+        "Against alone: %s. Adapted against together: %s."
+            .formatted(
+                Personalisation.text(found.kept().gain()),
+                Personalisation.text(found.adaptationGain())));
+    return Optional.of(found.adapted().model()).filter(_ -> found.keepsAdapted());
+  }
+
+  private float[] alone(RunDefinition run, Dataset train) {
+    if (Solve.isOf(run.definition())) {
+      return new LinearDiscriminant(run.architecture().stack())
+          .solve(train, Personalisation.initial(log, run));
+    }
+    Dataset usable = RareValueSuppression.withoutWildValues(train);
+    Datasets.Parts parts = Datasets.holdOut(usable);
+    SoloTrainer trainer = run.soloTrainer(Personalisation.initial(log, run), this::awaitIdle);
+    Dataset judged = parts.test().size() > 0 ? parts.test() : usable;
+    return trainer.finish(trainer.search(parts.train(), judged, run.learningRate(0)), usable);
+  }
+
+  private void awaitIdle() {
+    while (!device.isIdle()) {
+      LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
+    }
+  }
+}

@@ -1,0 +1,161 @@
+package io.coppice.partner.models;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * Decides on a partner's data whether a run's model replaces the best one of its series.
+ *
+ * @param own the partner's test data, or else its training data; as they were read
+ * @param isUnseen whether they are test data
+ */
+record ModelChoice(
+    ModelStore store, String series, Dataset own, boolean isUnseen, Consumer<String> say) {
+
+  /**
+   * Training data favour a model that overfits. So only a larger loss on them overrules the run's
+   * test.
+   */
+  private static final double MARGIN_ON_TRAINING_DATA = 0.05;
+
+  /** Earlier models that count, too. Otherwise many small losses could add up. */
+  private static final int MOST_EARLIER = 12;
+
+  /**
+   * @param adaptation gives the adapted model if that is better; it is not asked with doubtful
+   *     labels
+   */
+  void offer(ModelCard common, Supplier<Optional<TrainedModel>> adaptation) throws IOException {
+    Optional<String> best = store.bestOf(series).filter(this::isReadable);
+    Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
+    // The older model judges the labels: a hostile partner may have turned the new one around.
+    Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
+    doubt.ifPresent(
+        why ->
+            say.accept("Your data neither judge nor adapt " + common.model().run() + ": " + why));
+    ModelCard kept =
+        doubt.isPresent() ? common : adaptation.get().map(common::adapted).orElse(common);
+    if (doubt.isEmpty()) {
+      kept.testOn(own, isUnseen);
+    }
+    Optional<String> objection = old.flatMap(card -> objection(card, common, doubt.isEmpty()));
+    if (objection.isEmpty() && (doubt.isPresent() || !isUnseen)) {
+      objection =
+          old.filter(card -> isWorseBranch(common, card))
+              .map(_ -> "is clearly worse on the operator's test data");
+    }
+    if (objection.isEmpty() && doubt.isEmpty()) {
+      objection = best.flatMap(name -> loss(isUnseen ? kept : common, name));
+    }
+    String name = store.add(series, kept, common);
+    say.accept(
+        objection.isPresent()
+            ? "Model %s stays, because %s %s. 'coppice model use %2$s' takes it anyway."
+                .formatted(best.get(), name, objection.get())
+            : promote(name, kept.equals(common) ? "common" : "adapted"));
+  }
+
+  /** Only tells of a failure: each retry would fetch, adapt and store the model once more. */
+  private String promote(String name, String kind) {
+    try {
+      return "%s is now the %s model of %s.".formatted(store.promote(name), kind, name);
+    } catch (UserError | IOException e) {
+      return "%s is stored, but is not your current model: %s"
+          .formatted(store.file(name), UserError.sentence(e));
+    }
+  }
+
+  private boolean isReadable(String name) {
+    try {
+      Stream.of(store.file(name), store.common(name)).distinct().forEach(OnnxFile::read);
+      return true;
+    } catch (DataFormatException e) {
+      say.accept("Model " + name + " no longer counts: " + e.getMessage());
+      return false;
+    }
+  }
+
+  private Optional<String> doubt(TrainedModel judge, TrainedModel offered) {
+    try {
+      if (new Predictions(offered, own).labelled().length == 0) {
+        return Optional.of("they have no label that it knows.");
+      }
+      return new Predictions(judge, own).showSwappedLabels()
+          ? Optional.of("by the model of " + judge.run() + ", two of your labels look swapped.")
+          : Optional.empty();
+    } catch (IllegalArgumentException e) {
+      return Optional.of(e.getMessage());
+    }
+  }
+
+  /**
+   * Partners do not check the lineage of a run with differential privacy, so it may claim any
+   * series.
+   */
+  private static Optional<String> objection(ModelCard old, ModelCard offered, boolean canCompare) {
+    DataSpec before = old.model().data();
+    DataSpec after = offered.model().data();
+    if (!before.label().equals(after.label())
+        || before.target().isPresent() != after.target().isPresent()) {
+      return Optional.of("predicts something else");
+    }
+    if (!after.classes().containsAll(before.classes())) {
+      return Optional.of("lacks some of its classes");
+    }
+    return canCompare || offered.isTested() || !old.isTested()
+        ? Optional.empty()
+        : Optional.of("was not tested");
+  }
+
+  /** A run compares itself only with its start, which may be older than the best model. */
+  private static boolean isWorseBranch(ModelCard offered, ModelCard best) {
+    for (JsonNode run : offered.json().path("lineage")) {
+      if (run.asText().equals(best.model().run())) {
+        return false;
+      }
+    }
+    return isBelow(offered, best, "/public/accuracy")
+        || isBelow(best, offered, "/public/meanAbsoluteError");
+  }
+
+  /** Whether both cards have a confidence interval there, and the first lies wholly lower. */
+  private static boolean isBelow(ModelCard one, ModelCard other, String figure) {
+    return one.json().at(figure + "/high").asDouble(Double.NaN)
+        < other.json().at(figure + "/low").asDouble(Double.NaN);
+  }
+
+  private Optional<String> loss(ModelCard offered, String best) {
+    Predictions answers = new Predictions(offered.model(), own);
+    double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
+    for (String name :
+        Stream.concat(
+                Stream.of(best), store.before(best).limit(MOST_EARLIER).filter(this::isReadable))
+            .toList()) {
+      // An adapted model knows the training data by heart, and would never lose on them.
+      Predictions earlier =
+          new Predictions(OnnxFile.read(isUnseen ? store.file(name) : store.common(name)), own);
+      if (name.equals(best) && answers.worseThan(earlier, 0) <= 0) {
+        break;
+      }
+      if (!(answers.worseThan(earlier, margin)
+          <= Predictions.CHANCE)) { // also if it is not a number
+        return Optional.of(
+            "is clearly worse on your data: %s, and %s has %s"
+                .formatted(answers.score(), name, earlier.score(answers.labelled())));
+      }
+    }
+    return Optional.empty();
+  }
+}

@@ -1,0 +1,202 @@
+package io.coppice.partner.models;
+
+import io.coppice.consent.PartnerHome;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.WholeFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.apache.kafka.common.utils.Utils;
+
+/**
+ * The models of a partner. Each has a directory that never changes, so one link replaces a model
+ * together with its card: {@code current -> series/FIRST-RUN -> models/RUN}.
+ */
+public record ModelStore(PartnerHome home) {
+
+  private static final String MODEL = "model.onnx";
+  private static final String COMMON = "common.onnx";
+
+  /** Has the series of a model, and in a second line the model that was current when it came. */
+  private static final String ORIGIN = "origin.txt";
+
+  /**
+   * The store of the partner in a directory, or of the only one directly below it.
+   *
+   * @throws UserError if there are several
+   */
+  public static Optional<ModelStore> near(Path directory) throws IOException {
+
+    try (Stream<Path> paths = isHome(directory) ? Stream.of(directory) : Files.list(directory)) {
+      List<Path> found = paths.filter(ModelStore::isHome).sorted().toList();
+      if (found.size() > 1) {
+        throw UserError.badInput(
+            "Several partners are here: %s; change into the directory of one.",
+            Figures.list(found, 5));
+      }
+      return found.stream().findFirst().map(ModelStore::in);
+    }
+  }
+
+  /** The store of the partner whose directory holds a file. */
+  public static Optional<ModelStore> around(Path file) {
+    return Stream.iterate(file.toAbsolutePath().normalize(), Objects::nonNull, Path::getParent)
+        .filter(ModelStore::isHome)
+        .findFirst()
+        .map(ModelStore::in);
+  }
+
+  private static boolean isHome(Path directory) {
+    return Files.exists(directory.resolve(PartnerHome.INVITATION))
+        && Files.exists(directory.resolve(PartnerHome.CONSENT));
+  }
+
+  private static ModelStore in(Path home) {
+    return new ModelStore(
+        new PartnerHome(Invitation.read(home.resolve(PartnerHome.INVITATION)).partner(), home));
+  }
+
+  /**
+   * The name of the current model.
+   *
+   * @throws UserError if there is none
+   */
+  public String current() {
+    checkNotCopied(home.file("current"));
+    return target(home.file("current"))
+        .orElseThrow(
+            () ->
+                UserError.failed(
+                    "You have no current model yet; 'coppice join' keeps one after the first good run."));
+  }
+
+  Optional<String> bestOf(String series) {
+    return target(home.file("series").resolve(series));
+  }
+
+  private static Optional<String> target(Path link) {
+    if (!Files.isSymbolicLink(link)) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(link.toRealPath().getFileName().toString());
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** A sentence for each series but the current one. */
+  public List<String> otherSeries() throws IOException {
+    try (Stream<Path> links = Files.list(home.file("series"))) {
+      return links
+          .sorted()
+          .flatMap(link -> target(link).stream())
+          .filter(name -> !name.equals(current()))
+          .map("You have another series; 'coppice model use %s' changes to it."::formatted)
+          .toList();
+    }
+  }
+
+  public Path file(String name) {
+    return home.file("models").resolve(name).resolve(MODEL);
+  }
+
+  /** A model as it was before any adaptation. */
+  Path common(String name) {
+    Path common = file(name).resolveSibling(COMMON);
+    return Files.exists(common) ? common : file(name);
+  }
+
+  private List<String> origin(String name) {
+    return home.lines("models/" + name + "/" + ORIGIN);
+  }
+
+  /** The models that came before this one, newest first, unless the owner has deleted them. */
+  public Stream<String> before(String name) {
+    return Stream.iterate(
+            name,
+            one -> one != null && Files.exists(file(one)),
+            one -> origin(one).stream().skip(1).findFirst().orElse(null))
+        .skip(1);
+  }
+
+  /**
+   * Stores the model of a run and returns its name. After a restore, two runs can have the same id.
+   */
+  String add(String series, ModelCard kept, ModelCard common) throws IOException {
+    String name = kept.model().run();
+    for (int i = 2; !origin(name).isEmpty(); i++) {
+      name = kept.model().run() + "." + i;
+    }
+    Path directory = home.subdirectory("models/" + name);
+    kept.write(file(name));
+    if (!kept.equals(common)) {
+      common.write(directory.resolve(COMMON));
+    }
+    WholeFile.flushAll(directory); // after a power cut, no link may point at half a model
+    home.write(
+        "models/" + name + "/" + ORIGIN,
+        "The series, and the model before.",
+        Stream.concat(Stream.of(series), bestOf(series).stream()));
+    return name;
+  }
+
+  /**
+   * Makes a model the best of its series, and returns the lasting path to it. The first series
+   * becomes the current one.
+   */
+  Path promote(String name) throws IOException {
+    Path series = Path.of("series", origin(name).getFirst());
+    link(home.subdirectory("series").resolve(series.getFileName()), Path.of("..", "models", name));
+    if (!Files.exists(home.file("current"))) {
+      link(home.file("current"), series);
+    }
+    return home.file(current().equals(name) ? "current" : series.toString()).resolve(MODEL);
+  }
+
+  /**
+   * Makes a model the current one. Later runs of its series may replace it.
+   *
+   * @throws UserError if there is no such model
+   */
+  public void use(String name) throws IOException {
+    if (origin(name).isEmpty() || !Files.exists(file(name))) {
+      throw UserError.badInput(
+          "You have no model %s; choose a directory in %s.", name, home.file("models"));
+    }
+    promote(name);
+    link(home.file("current"), Path.of("series", origin(name).getFirst()));
+  }
+
+  /** Tools such as scp copy the directory that a link points at. */
+  private static void checkNotCopied(Path link) {
+    if (Files.isDirectory(link, LinkOption.NOFOLLOW_LINKS)) {
+      throw UserError.failed(
+          "%s must be a link, not a copy; remove it, and choose a model with 'coppice model use'.",
+          link);
+    }
+  }
+
+  private static void link(Path link, Path target) throws IOException {
+    checkNotCopied(link);
+    WholeFile.write(
+        link,
+        part -> {
+          Files.deleteIfExists(part);
+          Files.createSymbolicLink(part, target);
+        });
+    Utils.flushDir(link.toAbsolutePath().getParent());
+  }
+}

@@ -1,0 +1,91 @@
+package io.coppice.partner.card;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.Loss;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ModelCardTest {
+
+  @TempDir private Path directory;
+
+  private static ModelCard card(float weight) {
+    Architecture network = new Architecture("logistic", 1, 1, 1, 2);
+    DataSpec data =
+        DataSpec.ofTable(
+            Optional.of("label"),
+            List.of("<script>", "well"),
+            List.of(new Feature.Number("x", 0, 1, OptionalDouble.empty())));
+    return ModelCard.of(
+        new TrainedModel(
+            "any",
+            0,
+            0,
+            network,
+            Loss.SOFTMAX_CROSS_ENTROPY,
+            data,
+            Mask.full(network.layout()),
+            new float[] {weight, 0, 0, 0},
+            "",
+            List.of()));
+  }
+
+  @Test
+  void ownFiguresReachBothFilesAndNamesAreEscaped() throws IOException {
+    String rows =
+        "x,label\n"
+            + "1,<script>\n".repeat(10)
+            + "1,well\n".repeat(10)
+            + "-3,well\n".repeat(20)
+            + "1,other\n";
+    ModelCard card = card(1);
+    card.testOn(
+        Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST), true);
+    Path file = directory.resolve("m.onnx");
+
+    // Wilson's interval for 30 of 40.
+    assertThat(card.write(file))
+        .content(UTF_8)
+        .contains(
+            "0.750 (0.598 to 0.858)",
+            "Your own copy",
+            "1 without a known label",
+            "cx='73.1' cy='-50.0'",
+            "&lt;script>")
+        .doesNotContain("<script>");
+    assertThat(ModelCard.read(file).json().at("/own/confusion")).hasToString("[[10,0],[10,20]]");
+    assertThat(ModelCard.read(file).accuracy()).hasValue(0.75);
+  }
+
+  @Test
+  void aCardTellsTheAgeOfItsOwnModelOnly() throws IOException {
+    Path file = directory.resolve("m.onnx");
+    ModelCard card = card(1);
+    card.json().put("trained", Instant.EPOCH.toString());
+    card.write(file);
+    Instant late = Instant.EPOCH.plus(Duration.ofDays(200));
+    assertThat(ModelCard.read(file).notes(Instant.EPOCH.plus(Duration.ofDays(60)))).hasSize(1);
+    assertThat(ModelCard.read(file).notes(late).getLast()).contains("200 days old");
+
+    OnnxFile.write(card(2).model(), "0", file);
+    assertThat(ModelCard.read(file).notes(late).getLast()).contains("of another one");
+  }
+}

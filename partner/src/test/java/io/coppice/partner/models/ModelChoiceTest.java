@@ -1,0 +1,201 @@
+package io.coppice.partner.models;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.consent.PartnerHome;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.Loss;
+import io.coppice.partner.card.ModelCard;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The data have x from 0 to 199, and class b from 100 on. Each model has its own threshold. */
+class ModelChoiceTest {
+
+  @TempDir private Path directory;
+  private final List<String> told = new ArrayList<>();
+  private IntFunction<String> labels = x -> x < 100 ? "a" : "b";
+  private Optional<TrainedModel> adapted = Optional.empty();
+  private boolean hasTestData = true;
+
+  private ModelStore store() {
+    return new ModelStore(new PartnerHome("a", directory));
+  }
+
+  private static ModelCard model(String run, List<String> classes, float... parameters) {
+    Architecture network = new Architecture("logistic", 1, 1, 1, classes.size());
+    DataSpec data =
+        DataSpec.ofTable(
+            Optional.of("label"),
+            classes,
+            List.of(new Feature.Number("x", 0, 1, OptionalDouble.empty())));
+    return ModelCard.of(
+        new TrainedModel(
+            run,
+            0,
+            0,
+            network,
+            Loss.SOFTMAX_CROSS_ENTROPY,
+            data,
+            Mask.full(network.layout()),
+            parameters,
+            "",
+            List.of()));
+  }
+
+  private static ModelCard model(String run, int threshold) {
+    return model(run, List.of("a", "b"), 0, 1, 0, 0.5f - threshold);
+  }
+
+  private static ModelCard tested(ModelCard card) {
+    card.json().putObject("public");
+    return card;
+  }
+
+  /** Returns the current model. The first letter of a run names its series. */
+  private String offer(ModelCard card) throws IOException {
+    choice(card.model().run().substring(0, 1)).offer(card, () -> adapted);
+    return store().current();
+  }
+
+  private ModelChoice choice(String series) throws IOException {
+    Path file =
+        Files.writeString(
+            directory.resolve("own.csv"),
+            IntStream.range(0, 200)
+                .mapToObj(x -> x + "," + labels.apply(x))
+                .collect(Collectors.joining("\n", "x,label\n", "\n")));
+    return new ModelChoice(
+        store(), series, Datasets.open(file, Split.TEST), hasTestData, told::add);
+  }
+
+  @Test
+  void neitherALargeLossNorManySmallOnesGetThrough() throws IOException {
+    offer(model("s1", 100));
+    assertThat(offer(tested(model("s2", List.of("a", "b"), 0, -1, 0, 100)))).isEqualTo("s1");
+    assertThat(offer(model("s3", 103))).isEqualTo("s3");
+    assertThat(offer(model("s4", 106))).isEqualTo("s3");
+    assertThat(told.getLast()).contains("accuracy 0.9700, and s1 has accuracy 1.0000");
+  }
+
+  @Test
+  void aRareClassCountsAsMuchAsAFrequentOne() throws IOException {
+    labels = x -> x < 190 ? "a" : "b";
+    offer(model("s1", 175));
+    assertThat(offer(model("s2", 999))).isEqualTo("s1");
+  }
+
+  @Test
+  void swappedLabelsNeitherJudgeNorAdapt() throws IOException {
+    labels = x -> x < 100 ? "b" : "a";
+    adapted = Optional.of(model("wrong", 0).model());
+    offer(tested(model("s1", 130)));
+    assertThat(offer(tested(model("s2", 100)))).isEqualTo("s2");
+    assertThat(offer(model("s3", 190))).isEqualTo("s2");
+    assertThat(told.getFirst()).contains("look swapped");
+  }
+
+  @Test
+  void onTrainingDataAnAdaptedModelDoesNotStayForever() throws IOException {
+    hasTestData = false;
+    adapted = Optional.of(model("s1", 100).model());
+    offer(model("s1", 150));
+    adapted = Optional.empty();
+    assertThat(offer(model("s2", 140))).isEqualTo("s2");
+    assertThat(offer(tested(model("s3", 180)))).isEqualTo("s2");
+  }
+
+  @Test
+  void withoutTestDataAWorseBranchLosesByThePublicTest() throws IOException {
+    hasTestData = false;
+    ModelCard best = model("s1", 100);
+    best.json().withObject("/public/accuracy").put("low", 0.9).put("high", 0.94);
+    ModelCard worse = model("s2", 101);
+    worse.json().withObject("/public/accuracy").put("low", 0.85).put("high", 0.89);
+    offer(best);
+
+    assertThat(offer(worse)).isEqualTo("s1");
+    worse.json().putArray("lineage").add("s2").add("s1");
+    assertThat(offer(worse)).as("it has beaten s1 on newer data").isEqualTo("s2.2");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "accuracy, 0.4, 0.55, false, s2",
+    "accuracy, 0.3, 0.4, true, s2",
+    "meanAbsoluteError, 0.7, 0.8, false, s1",
+    "meanAbsoluteError, 0.3, 0.4, false, s2"
+  })
+  void aBranchLosesOnlyClearlyAndOwnTestDataComeFirst(
+      String figure, double low, double high, boolean isUnseen, String current) throws IOException {
+    hasTestData = isUnseen;
+    ModelCard best = model("s1", 100);
+    best.json().withObject("/public/" + figure).put("low", 0.5).put("high", 0.6);
+    ModelCard branch = model("s2", 100);
+    branch.json().withObject("/public/" + figure).put("low", low).put("high", high);
+    offer(best);
+
+    assertThat(offer(branch)).isEqualTo(current);
+  }
+
+  @Test
+  void newClassesCountAndStay() throws IOException {
+    offer(model("s1", 100));
+    labels = x -> x < 100 ? "a" : x < 150 ? "b" : "c";
+    assertThat(offer(model("s2", List.of("a", "b", "c"), 0, 1, 2, 0, -110, -260))).isEqualTo("s2");
+    assertThat(offer(model("s3", 100))).isEqualTo("s2");
+  }
+
+  @Test
+  void onlyTheOwnerChangesTheSeries() throws IOException {
+    offer(model("s1", 110));
+    assertThat(offer(model("t1", 100))).isEqualTo("s1");
+    assertThat(store().otherSeries()).singleElement().asString().contains("use t1");
+    store().use("t1");
+    assertThat(offer(model("s2", 100))).isEqualTo("t1");
+    assertThat(offer(model("t1", 100))).as("the same id after a restore").isEqualTo("t1.2");
+    assertThat(store().before("t1.2")).containsExactly("t1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"current", "series/s"})
+  void aCopyInPlaceOfALinkIsToldAndCanBeMended(String link) throws IOException {
+    offer(model("s1", 110));
+    Path copy = directory.resolve(link);
+    Files.delete(copy);
+    Files.createDirectory(copy);
+
+    choice("s").offer(model("s2", 100), Optional::empty);
+
+    assertThat(told.getLast()).contains("is not your current model", copy + " must be a link");
+    Files.delete(copy);
+    store().use("s2");
+    assertThat(store().current()).isEqualTo("s2");
+  }
+
+  @Test
+  void aDamagedModelIsReplaced() throws IOException {
+    offer(model("s1", 100));
+    Files.writeString(store().file("s1"), "damaged");
+    assertThat(offer(model("s2", 120))).isEqualTo("s2");
+  }
+}

@@ -1,0 +1,136 @@
+package io.coppice.partner.models;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.Scores;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.RunDraft;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The others' patients are ill if a is high. */
+class PersonalisationTest {
+
+  private final RunDefinition run =
+      RunDefinition.of(
+          new RunDraft()
+              .set("model.network=logistic")
+              .set("data.classes=[ill, well]")
+              .set("data.columns=[{name: a, kind: number}, {name: b, kind: number}]")
+              .complete()
+              .build(),
+          0);
+  private final Mask mask = Mask.full(run.layout());
+  private final TrainedModel common =
+      new TrainedModel(
+          "run",
+          9,
+          0,
+          run.architecture(),
+          run.loss(),
+          run.dataSpec(),
+          mask,
+          new float[] {1.5f, 0, -1.5f, 0, 0, 0},
+          "Epsilon is 8.",
+          List.of());
+  private final Random random = new Random(1);
+
+  @TempDir private Path directory;
+
+  /** Illness has the logit 3 a, or 3 b. */
+  private Dataset patients(int rows, boolean likeOthers) throws IOException {
+    List<String> lines = new ArrayList<>(List.of("a,b,label"));
+    for (int row = 0; row < rows; row++) {
+      float a = (float) random.nextGaussian();
+      float b = (float) random.nextGaussian();
+      boolean isIll = random.nextDouble() < 1 / (1 + Math.exp(-3 * (likeOthers ? a : b)));
+      lines.add(a + "," + b + "," + (isIll ? "ill" : "well"));
+    }
+    return Datasets.open(Files.write(directory.resolve("patients.csv"), lines), Split.TRAIN);
+  }
+
+  private Personalisation of(Dataset own, Dataset test) {
+    return Personalisation.of(
+        run, common, run.initialParameters(), own, Optional.ofNullable(test), () -> {});
+  }
+
+  @Test
+  void siteThatDiffersKeepsTheAdaptedModel() throws IOException {
+    Personalisation found = of(patients(1000, false), patients(500, false));
+
+    assertThat(found.keeps()).isEqualTo("adapted");
+    assertThat(found.together().score()).isLessThan(0.6);
+    assertThat(found.adapted().score()).isGreaterThan(0.88);
+    assertThat(Personalisation.text(found.adaptationGain())).startsWith("better (+0.");
+    Path file = directory.resolve("models/run.onnx");
+    found.save(file);
+    TrainedModel saved = OnnxFile.read(file);
+    assertThat(saved.parameters())
+        .isEqualTo(found.kept().model().parameters())
+        .isNotEqualTo(common.parameters());
+    assertThat(saved.privacy()).doesNotContain("Epsilon").contains("Nothing protects");
+  }
+
+  @Test
+  void siteLikeTheOthersKeepsTheCommonModel() throws IOException {
+    Personalisation found = of(patients(1000, true), patients(2000, true));
+
+    assertThat(found.kept().model()).isSameAs(common);
+    assertThat(Personalisation.text(found.kept().gain())).startsWith("as good");
+  }
+
+  @Test
+  void testDataDecideOnlyIfAsked() throws IOException {
+    Personalisation found = of(patients(1000, false), patients(500, true));
+
+    assertThat(found.keeps()).isEqualTo("adapted");
+    assertThat(Personalisation.text(found.adaptationGain())).startsWith("worse (-0.");
+    assertThat(found.followingScores().kept().model()).isSameAs(common);
+  }
+
+  @Test
+  void fewSamplesTellNothing() throws IOException {
+    Personalisation found = of(patients(40, false), null);
+
+    assertThat(found.kept().model()).isSameAs(common);
+    assertThat(found.isUnseen()).isFalse();
+    assertThat(Personalisation.text(found.kept().gain())).isEqualTo("too few samples to tell");
+  }
+
+  @Test
+  void intervalCoversTheTrueGainNineteenTimesInTwenty() throws IOException {
+    Dataset all = run.fit(patients(10_000, true));
+    float[] worse = {1, 1, -1, -1, 0, 0};
+    Scores ofAll = new Scores(all, run.architecture(), run.loss());
+    double truth =
+        ofAll.of(ofAll.outputs(common.parameters(), mask)) - ofAll.of(ofAll.outputs(worse, mask));
+    int covered = 0;
+    for (int from = 0; from < all.size(); from += 100) {
+      Scores scores =
+          new Scores(
+              all.subset(IntStream.range(from, from + 100).toArray()),
+              run.architecture(),
+              run.loss());
+      Scores.Interval gain =
+          scores
+              .gain(scores.outputs(common.parameters(), mask), scores.outputs(worse, mask))
+              .orElseThrow();
+      covered += gain.low() <= truth && truth <= gain.high() ? 1 : 0;
+    }
+    assertThat(covered).isBetween(89, 99);
+  }
+}

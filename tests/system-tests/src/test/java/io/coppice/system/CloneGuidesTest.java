@@ -1,0 +1,124 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.system.Machine.Command;
+import io.coppice.testing.FreePorts;
+import io.coppice.testing.Repository;
+import io.coppice.testing.Tools;
+import java.awt.BasicStroke;
+import java.awt.Graphics2D;
+import java.awt.image.BufferedImage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** As {@link GuidesTest}, for the guides that need no coalition. Their readers work in a clone. */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class CloneGuidesTest {
+
+  /** Convolutions need Java's optimising compiler. No archive of classes is written afterwards. */
+  private static final Map<String, String> FOR_IMAGES =
+      Map.of("COPPICE_JAVA_OPTS", "-XX:DumpLoadedClassList=/dev/null");
+
+  @TempDir private Path directory;
+
+  @Test
+  void runs(LocalCluster ring) throws Exception {
+    Map<String, String> cluster =
+        Map.of(
+            "COPPICE_BOOTSTRAP", ring.cluster().bootstrapServers(),
+            "COPPICE_REGISTRY", ring.cluster().registryUrl());
+    try (Guide guide = new Guide("docs/runs.md");
+        Machine operator = inClone(cluster)) {
+      assertThat(operator.shell(guide.next("example"))).contains("reconfigure-every");
+      String page = Files.readString(Repository.file("docs/runs.md"));
+      Files.writeString(operator.file("run.yaml"), page.split("```(yaml)?\n")[1]);
+      assertThat(operator.shell(guide.next("--dry-run"))).contains("max-density");
+      Command start =
+          operator.type(
+              guide.next("--watch")
+                  + " --model logistic --set pruning.initial=false --set agents.deadline=1h");
+      start.await("waits for agents");
+
+      RunDefinition run = ring.kafka().find(Optional.of("mnist-1")).orElseThrow();
+      List.of("south-1", "south-2", "south-3").forEach(agent -> ring.startAgent(run, agent));
+      try (HandmadeAgent slow = new HandmadeAgent(ring, run, "south-0")) {
+        slow.play(1);
+        assertThat(operator.shell(guide.next("list"))).contains("mnist-1");
+        assertThat(operator.shell(guide.next("status"))).contains("south-0");
+        Command watch = operator.type(guide.next("watch"));
+        Command stop = operator.type(guide.next("stop"));
+        watch.await("new disks");
+        slow.answer();
+        stop.await("The open round is closed.");
+        assertThat(operator.shell(guide.next("resume"))).contains("is resumed");
+        assertThat(operator.shell(guide.next("exclude"))).contains("south-3");
+        operator.shell(guide.next("finish"));
+        start.await("good enough");
+      }
+    }
+  }
+
+  @Test
+  void modelsLeaveTheLog() throws IOException {
+    try (Machine laptop = inClone(FOR_IMAGES)) {
+      for (String tool : List.of("arm-none-eabi-gcc", "qemu-system-arm", "curl")) {
+        Tools.need(laptop.type("command -v " + tool).exitCode() == 0, tool);
+      }
+      microcontrollers(laptop);
+      modelFiles(laptop);
+    }
+  }
+
+  private static void microcontrollers(Machine laptop) {
+    try (Guide guide = new Guide("docs/microcontrollers.md")) {
+      laptop.shell(guide.next("demo") + " --agents 2 --partition iid --rounds 21");
+      assertThat(laptop.shell(guide.next("export"))).contains("digits_predict() needs");
+      guide.skip("sudo apt-get install gcc-arm-none-eabi qemu-system-arm", "it needs root");
+      laptop.shell(guide.next("board=") + "; " + guide.next("gcc"));
+      assertThat(laptop.shell(guide.next("qemu"))).isEqualTo("7\n");
+    }
+  }
+
+  private static void modelFiles(Machine laptop) throws IOException {
+    try (Guide guide = new Guide("docs/model-files.md")) {
+      String exported = laptop.shell(guide.next("coppice-data/...", "small"));
+      String run = exported.replaceFirst("(?s).*?Run (\\S+),.*", "$1");
+      assertThat(laptop.shell(guide.next("coppice-data/...", "small").replace("RUN", run)))
+          .contains("after round 20");
+      assertThat(laptop.shell(guide.next("benchmark") + " --batch 1")).contains("accuracy");
+
+      String port = String.valueOf(new FreePorts().next());
+      String java = "PATH='%s/bin' ".formatted(System.getProperty("java.home"));
+      laptop.type(java + guide.next("8000", port)).await("Send images");
+      drawSeven(laptop.file("seven.png"));
+      assertThat(laptop.shell(guide.next("8000", port) + " -sS --noproxy '*'")).startsWith("7 ");
+    }
+  }
+
+  private static void drawSeven(Path file) throws IOException {
+    BufferedImage image = new BufferedImage(28, 28, BufferedImage.TYPE_BYTE_GRAY);
+    Graphics2D pen = image.createGraphics();
+    pen.setStroke(new BasicStroke(2.5f));
+    pen.drawPolyline(new int[] {7, 20, 12}, new int[] {8, 8, 26}, 3);
+    ImageIO.write(image, "png", file.toFile());
+  }
+
+  private Machine inClone(Map<String, String> environment) throws IOException {
+    for (String name : List.of("coppice", "cli", "examples")) {
+      Files.createSymbolicLink(directory.resolve(name), Repository.file(name).toRealPath());
+    }
+    return new Machine(directory, directory.resolve("coppice"), environment);
+  }
+}

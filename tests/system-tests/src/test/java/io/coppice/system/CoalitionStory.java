@@ -1,0 +1,160 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+
+import io.coppice.consent.PartnerHome;
+import io.coppice.console.CommandRun;
+import io.coppice.system.Machine.Command;
+import io.coppice.testing.Await;
+import io.coppice.testing.FreePorts;
+import io.coppice.testing.Repository;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+
+/** An operator and hospitals who type the real commands, each in a directory of its own. */
+abstract class CoalitionStory {
+
+  static final Path COPPICE = Repository.file("coppice");
+
+  /** The hospitals can use the archive for partners instead. */
+  private static final Path OF_PARTNERS =
+      Optional.ofNullable(System.getenv("COPPICE_PARTNER_COMMAND")).map(Path::of).orElse(COPPICE);
+
+  static final Path PATIENTS = Repository.file("data/breast-cancer/breast-cancer.csv");
+
+  @TempDir Path directory;
+  final int port = new FreePorts().next();
+  final String address = "localhost:" + port;
+  Machine operator;
+
+  /** The running {@code coppice join} of each hospital. */
+  final Map<Machine, Command> joins = new LinkedHashMap<>();
+
+  private final List<Machine> hospitals = new ArrayList<>();
+
+  @BeforeEach
+  void openOperator() throws IOException {
+    operator = new Machine(directory.resolve("operator"), COPPICE, Map.of());
+  }
+
+  @AfterEach
+  void closeMachines() {
+    hospitals.forEach(Machine::close);
+    operator.close();
+  }
+
+  Machine hospital(String name, Map<String, String> environment) throws IOException {
+    hospitals.add(new Machine(directory.resolve(name), OF_PARTNERS, environment));
+    return hospitals.getLast();
+  }
+
+  static void write(Path file, String head, List<String> rows) throws IOException {
+    Files.writeString(file, rows.stream().collect(Collectors.joining("\n", head + "\n", "\n")));
+  }
+
+  Command startHost() {
+    Command host = operator.start("host", address);
+    host.await("Ctrl-C ends it");
+    return host;
+  }
+
+  /** Invites hospitals, gives each the rows for its number, and waits until all take part. */
+  void found(String head, IntFunction<List<String>> rows, String... names) throws IOException {
+    operator.run(Stream.concat(Stream.of("invite"), Stream.of(names)).toArray(String[]::new));
+    for (int h = 0; h < names.length; h++) {
+      Machine hospital = hospital(names[h], Map.of());
+      write(hospital.file("patients.csv"), head, rows.apply(h));
+      join(hospital);
+    }
+    joins.values().forEach(join -> join.await("Ready."));
+  }
+
+  /** The words are the same, the hospital agrees, and it does not trust the operator's weights. */
+  void join(Machine hospital) throws IOException {
+    String invitation = hospital.file("").getFileName() + ".invitation";
+    Files.copy(operator.file(invitation), hospital.file(invitation));
+    joins.put(hospital, hospital.start("join", invitation, "--data", "patients.csv"));
+    joins.get(hospital).answer("yes", "yes", "");
+  }
+
+  /** Boots a machine whose service starts again. Nobody is there to answer. */
+  void reboot(Machine hospital) throws IOException {
+    joins.get(hospital).kill();
+    joins.put(hospital, hospital.start("join"));
+    joins.get(hospital).detach();
+  }
+
+  /** A command of the operator. In this process, it takes a fraction of the time. */
+  CommandRun attempt(String words, Object... more) {
+    return CommandRun.of(
+        Stream.of(
+                Stream.of(words.split(" ")),
+                Stream.of(more),
+                Stream.of("--command-config", operator.file("coalition/cluster.properties")))
+            .flatMap(part -> part)
+            .map(Object::toString)
+            .toArray(String[]::new));
+  }
+
+  String command(String words, Object... more) {
+    CommandRun result = attempt(words, more);
+    assertThat(result.exitCode()).as(result.toString()).isZero();
+    return result.out();
+  }
+
+  String start(String options) {
+    return command("run start " + options, "--coalition", operator.file("coalition"));
+  }
+
+  void awaitStatus(String run, String text) {
+    Await.until(
+        "the status of " + run + " says '" + text + "'",
+        () -> {
+          Await.pause(Duration.ofSeconds(1)); // each status opens several connections
+          return command("run status", run).contains(text);
+        },
+        () -> situation(run));
+  }
+
+  private String situation(String run) {
+    return command("run status", run) + joins.values().stream().map(Command::output).toList();
+  }
+
+  void watch(String run) {
+    assertThat(
+            assertTimeoutPreemptively(
+                Await.LIMIT, () -> command("run watch", run), () -> situation(run)))
+        .contains("Run " + run + " is finished");
+  }
+
+  void awaitChoice(Machine hospital, String run) {
+    PartnerHome home =
+        new PartnerHome("", hospital.file(hospital.file("").getFileName().toString()));
+    Await.until(
+        run + " is considered",
+        () -> home.lines("models.txt").stream().anyMatch(line -> line.startsWith(run + " ")),
+        joins.get(hospital)::output);
+  }
+
+  void awaitEnd(String run) {
+    watch(run);
+    Await.until(
+        run + " verifies",
+        () -> attempt("audit verify", run).exitCode() == 0,
+        () -> attempt("audit verify", run).toString()); // its last mask may come later
+  }
+}

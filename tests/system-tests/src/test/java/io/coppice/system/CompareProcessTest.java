@@ -1,0 +1,91 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.console.CommandRun;
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.testing.JavaProcess;
+import io.coppice.testing.SmallMnist;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Kills the process of a comparison, which is then resumed and extended. */
+@Tag("slow")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class CompareProcessTest {
+
+  private static final int ROUNDS = 8;
+
+  @TempDir private Path temporary;
+
+  @Test
+  void killedComparisonResumesWithFurtherPolicies() throws Exception {
+    Path data = SmallMnist.write(temporary.resolve("data"), 200, 50);
+    Path out = temporary.resolve("comparison");
+
+    JavaProcess killed = Programs.coppice(temporary, options(data, out, "none,prunefl")).start();
+    killed.awaitLine("prunefl (2 of 2)");
+    killed.awaitLine("round 2 of 7: ");
+    killed.kill();
+    assertThat(out.resolve("none.csv")).exists();
+    assertThat(out.resolve("prunefl.csv")).doesNotExist();
+
+    CommandRun resumed = run(options(data, out, "none,prunefl,reinit"));
+    assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
+    for (String policy : List.of("none", "prunefl", "reinit")) {
+      assertThat(Files.readAllLines(out.resolve(policy + ".csv"))).hasSize(1 + ROUNDS);
+    }
+    assertThat(out.resolve("comparison.csv")).content().contains("\nreinit,end,7,");
+    assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Until accuracy"));
+
+    List<String> changed = options(data, out, "none");
+    changed.addAll(List.of("--learning-rate", "0.3"));
+    CommandRun refused = run(changed);
+    assertThat(refused.exitCode()).as(refused.toString()).isEqualTo(2);
+    assertThat(refused.err())
+        .contains("holds run comparison-none with training.learning-rate 0.1, not 0.3");
+    everyRunHolds(out, 3);
+  }
+
+  private static void everyRunHolds(Path directory, int runs) {
+    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+      Log kafka = Log.of(cluster.config());
+      List<RunDefinition> found = kafka.runs();
+      assertThat(found).hasSize(runs);
+      for (RunDefinition run : found) {
+        // What suits a hundred images per agent. Otherwise, comparisons take the papers' five.
+        assertThat(run.definition().getTraining().getLocalSteps()).isEqualTo(20);
+        try (RunLog log = new RunLog(kafka, run, "read_committed")) {
+          log.readOn();
+          Proof.holdsFor(log);
+        }
+      }
+      assertThat(kafka.find(Optional.of("comparison-prunefl"))).isPresent();
+    }
+  }
+
+  private static List<String> options(Path data, Path out, String policies) {
+    List<String> options =
+        new ArrayList<>(List.of("compare", "--policies", policies, "--out", out.toString()));
+    options.addAll(List.of("--data", data.toString(), "--set", "pruning.initial=false"));
+    options.addAll(List.of("--rounds", String.valueOf(ROUNDS), "--agents", "2"));
+    options.addAll(List.of("--link", "1mbit")); // slow enough to kill it in time
+    options.addAll(List.of("--model", "logistic", "--batch", "5", "--partition", "iid"));
+    options.addAll(List.of("--set", "evaluation.every=2", "--set", "pruning.reconfigure-every=4"));
+    return options;
+  }
+
+  private static CommandRun run(List<String> call) {
+    return CommandRun.of(call.toArray(String[]::new));
+  }
+}

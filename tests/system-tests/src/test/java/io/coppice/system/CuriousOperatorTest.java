@@ -1,0 +1,151 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.RunModels;
+import io.coppice.service.ClusterOptions;
+import io.coppice.system.Machine.Command;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+
+/** An operator knows the numbers of all patients, and wants their diagnoses. */
+@Tag("slow")
+class CuriousOperatorTest extends CoalitionStory {
+
+  private static final String RADIUS =
+      "{name: mean radius, kind: number, mean: 14, deviation: 3.5}";
+  private static final List<String> NAMES = List.of("north", "east", "west");
+  private static final int EACH = 125;
+
+  private List<String> rows;
+
+  /** East has 31 malignant tumours, and patient 480131. */
+  @BeforeEach
+  void firstDay() throws IOException {
+    List<String> all = Files.readAllLines(PATIENTS);
+    String head = "patient_id," + all.removeFirst();
+    Collections.shuffle(all, new Random(1));
+    Iterator<String> ill = all.stream().filter(row -> row.endsWith("malignant")).iterator();
+    Iterator<String> well = all.stream().filter(row -> row.endsWith("benign")).iterator();
+    int[] malignant = {12, 31, 56, 60};
+    rows =
+        IntStream.range(0, 4 * EACH)
+            .mapToObj(
+                i -> (480_000 + i) + "," + (i % EACH < malignant[i / EACH] ? ill : well).next())
+            .toList();
+    write(operator.file("test.csv"), head, rows.subList(3 * EACH, 4 * EACH));
+    startHost();
+    found(head, h -> rows.subList(h * EACH, (h + 1) * EACH), NAMES.toArray(String[]::new));
+  }
+
+  private void define(String run, String settings) throws IOException {
+    String plain = "rounds: 1\nmodel: {network: logistic}\npruning: {policy: none}\n";
+    start(
+        "--run "
+            + run
+            + " --file "
+            + Files.writeString(operator.file(run + ".yaml"), plain + settings));
+  }
+
+  private void awaitAll(String run, String reason) {
+    NAMES.forEach(name -> awaitStatus(run, name + "-agent does not take part: " + reason));
+  }
+
+  /** All look the same until their owners answer. */
+  private void answerAll(String run, String answer) throws IOException {
+    awaitAll(run, "its owner has not answered");
+    for (Command join : joins.values()) {
+      join.await("Run " + run + " reads your data in a new way");
+      join.answer(answer);
+    }
+  }
+
+  private String asWords(String column, int position) {
+    List<String> words =
+        rows.stream().map(row -> "'" + row.split(",")[position] + "'").distinct().toList();
+    return "training: {local-steps: 2, batch: 1000}\ndata: {label: class, classes: [benign, malignant], columns: [{name: %s, kind: category, values: %s}]}"
+        .formatted(column, words);
+  }
+
+  @Test
+  void noPatientGetsAWeight() throws Exception {
+    define("people", asWords("patient_id", 0));
+    answerAll("people", "yes");
+    awaitAll("people", "its data do not fit");
+    joins.values().forEach(join -> join.await("patient_id names people"));
+
+    define("lab", asWords("mean area", 4));
+    answerAll("lab", "yes");
+    awaitEnd("lab");
+    Log log =
+        CommandLine.populateCommand(
+                new ClusterOptions(),
+                "--command-config=" + operator.file("coalition/cluster.properties"))
+            .open();
+    RunDefinition run = log.find(Optional.of("lab")).orElseThrow();
+    float[] before = run.initialParameters();
+    float[] after = RunModels.after(0, log, run).orElseThrow().parameters();
+    int other = run.dataSpec().inputs() - 1;
+    assertThat(IntStream.rangeClosed(0, other).filter(word -> after[word] != before[word]))
+        .containsExactly(other);
+  }
+
+  @Test
+  void whoJoinsDoesNotTellWhereAPatientIs() throws IOException {
+    joins.keySet().forEach(hospital -> hospital.run("join", "--max-epsilon", "8"));
+    String noisy =
+        "privacy: {epsilon: 1}\ndata: {label: %s, classes: ['%s', nobody], columns: ["
+            + RADIUS
+            + "]}";
+    define("member", noisy.formatted("patient_id", 480_131));
+    answerAll("member", "yes");
+    awaitAll("member", "its data do not fit");
+
+    // Two of them have no sample of these classes.
+    define("lab", noisy.formatted("mean area", rows.get(131).split(",")[4]));
+    answerAll("lab", "yes");
+    awaitEnd("lab");
+  }
+
+  @Test
+  void refusalsTellNoShareAndTheUsualRunsNeedNoQuestion() throws IOException {
+    for (int share : new int[] {247, 249}) {
+      define(
+          "share-" + share,
+          "data: {label: class, classes: [benign, nobody], left-out: 0.%d, columns: [%s]}"
+              .formatted(share, RADIUS));
+      answerAll("share-" + share, "no");
+      awaitAll("share-" + share, "its owner has not agreed to this definition");
+      command("run finish share-" + share);
+    }
+    start("--run usual-1 --rounds 1 --model logistic --data " + operator.file("test.csv"));
+    awaitEnd("usual-1");
+
+    // North becomes a service, in a directory as earlier versions have left it.
+    Machine north = joins.keySet().iterator().next();
+    joins.get(north).kill();
+    Files.move(north.file("north/readings"), north.file("gone"));
+    reboot(north);
+    define(
+        "fewer", "data: {label: class, classes: [benign, malignant], columns: [" + RADIUS + "]}");
+    awaitAll("fewer", "its owner has not answered");
+    start("--from usual-1");
+    awaitEnd("usual-2");
+    joins.get(north).await("The question is kept");
+    joins.put(north, north.start("join"));
+    answerAll("fewer", "yes");
+    awaitEnd("fewer");
+  }
+}

@@ -1,0 +1,484 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.console.CommandRun;
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.Topic;
+import io.coppice.testing.Definitions;
+import io.coppice.testing.SmallMnist;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Reads the log of a small demo with every command. Most share a broker, which takes long to start.
+ */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class DemoLogTest {
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @TempDir private Path temporary;
+  private Path directory;
+  private String run;
+  private ClusterConfig log;
+
+  @Test
+  void everyCommandReadsTheLogOfADemo() throws Exception {
+    Path data = SmallMnist.write(temporary.resolve("data"), 60, 20);
+    directory = temporary.resolve("run");
+    Path report = temporary.resolve("report.json");
+    List<String> demo = new ArrayList<>(List.of("demo", "--data", data.toString()));
+    demo.addAll(List.of("--dir", directory.toString(), "--report", report.toString()));
+    demo.addAll(List.of("--agents", "2", "--batch", "5", "--local-steps", "1"));
+    demo.addAll(List.of("--set", "evaluation.every=1", "--set", "pruning.reconfigure-every=1"));
+    demo.addAll(List.of("--set", "pruning.initial=false", "--rounds"));
+
+    CommandRun trained = CommandRun.of(with(demo, "2"));
+    assertThat(trained.err()).isEmpty();
+    assertThat(trained.exitCode()).isZero();
+    assertThat(trained.out())
+        .contains(
+            "After 2 rounds", "Verified: 4 updates", "  coppice tail rounds --dir " + directory);
+    JsonNode figures = JSON.readTree(report.toFile());
+    run = figures.get("run").textValue();
+    assertThat(figures.get("rounds")).hasSize(2);
+    assertThat(figures.get("settings").get("agents.expected").asInt()).isEqualTo(2);
+
+    CommandRun other = CommandRun.of(with(demo, "3"));
+    assertThat(other.exitCode()).isEqualTo(2);
+    assertThat(other.err().strip())
+        .isEqualTo(
+            "%s holds run %s with rounds 2, not 3: give the same options as then, or another"
+                + " --dir.",
+            directory, run);
+
+    Path bundle = exportedRunEqualsTheOneInTheLog();
+    reportsErrorsInOneSentence(bundle);
+
+    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+      log = cluster.config();
+      CommandRun audit = onLog("audit", "verify");
+      assertThat(audit.err()).isEmpty();
+      assertThat(audit.exitCode()).isZero();
+      assertThat(audit.out())
+          .contains("Recomputed bit for bit: 2 rounds, 4 updates, 3 aggregates and 1 mask")
+          .containsPattern("Seal: [0-9a-f]{64}");
+      itsLogCanBeTailed();
+      aRoundIsExplained();
+      String headline = aModelOfTheLogPredicts(data, figures.get("rounds"));
+      anExportedModelPredictsAsThatOfTheLog(data, headline);
+      assertThat(trained.out())
+          .contains("ONNX file has " + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
+
+      writeAnUnreadableSubmission();
+      CommandRun undisturbed = onLog("audit", "verify");
+      assertThat(undisturbed.err()).isEmpty();
+      assertThat(withoutTime(undisturbed)).isEqualTo(withoutTime(audit));
+      verifiesAllRunsIfNoneIsNamed();
+
+      long offset = forgeAnAggregate();
+      CommandRun forged = onLog("audit", "verify", run);
+      assertThat(forged.exitCode()).isOne();
+      assertThat(forged.out())
+          .contains("aggregates-0@" + offset + ": The run has no further aggregate.");
+      assertThat(forged.err().strip())
+          .isEqualTo(
+              "Run %s is NOT verified: An aggregate of round 1 is not the sum of the signed"
+                  + " updates. (aggregates-0@%d)",
+              run, offset);
+      CommandRun json = onLog("audit", "verify", run, "--json");
+      assertThat(json.exitCode()).isOne();
+      assertThat(JSON.readTree(json.out()).at("/violation/offset").longValue()).isEqualTo(offset);
+      assertThat(JSON.readTree(json.out()).at("/verdicts")).hasSize(2);
+    }
+  }
+
+  private static CommandRun audit(String command, Object... arguments) {
+    return CommandRun.of(
+        Stream.concat(Stream.of("audit", command), Stream.of(arguments).map(Object::toString))
+            .toArray(String[]::new));
+  }
+
+  private static void refused(CommandRun call, String sentence) {
+    assertThat(call.err()).startsWith(sentence);
+    assertThat(call.exitCode()).isEqualTo(2);
+    assertThat(call.out()).isEmpty();
+  }
+
+  private Path exportedRunEqualsTheOneInTheLog() throws Exception {
+    Path bundle = temporary.resolve("bundle");
+
+    CommandRun export = audit("export", "--dir", directory, "--out", bundle);
+
+    assertThat(export.err()).isEmpty();
+    assertThat(export.exitCode()).isZero();
+    JsonNode manifest = JSON.readTree(bundle.resolve("manifest.json").toFile());
+    List<String> lines = export.out().lines().toList();
+    assertThat(lines.get(0))
+        .startsWith("Run " + run + " is in " + bundle + ": " + manifest.get("files").size());
+    assertThat(lines.get(1))
+        .isEqualTo(
+            "The run is finished. Its seal is "
+                + manifest.get("ledger").get("digest").textValue()
+                + ".");
+    assertThat(lines.get(2))
+        .isEqualTo("Digest of the bundle: " + manifest.get("digest").textValue());
+    assertThat(manifest.get("log").textValue()).isEqualTo("the log in " + directory);
+
+    CommandRun same = audit("diff", run, run, "--bundle", bundle, "--with-dir", directory);
+    assertThat(same.err()).isEmpty();
+    assertThat(same.out())
+        .contains("Equal rounds, bit for bit: 2.")
+        .contains("RUN1: the run is finished.");
+    assertThat(same.exitCode()).isZero();
+    CommandRun asJson =
+        audit("diff", run, run, "--bundle", bundle, "--with-bundle", bundle, "--json");
+    assertThat(JSON.readTree(asJson.out()).get("equalRounds").intValue()).isEqualTo(2);
+
+    CommandRun verified = audit("verify", "--bundle", bundle);
+    assertThat(verified.err()).isEmpty();
+    assertThat(verified.out())
+        .contains("round 1         verified", "2 rounds, 4 updates")
+        .contains("Not proved: accuracy", "Write it down")
+        .endsWith("Run " + run + " is verified.\n");
+    assertThat(verified.exitCode()).isZero();
+    String seal = manifest.at("/ledger/digest").textValue();
+    assertThat(audit("verify", "--bundle", bundle, "--seal", seal).out())
+        .contains("It matches --seal");
+    CommandRun begun = audit("verify", "--bundle", bundle, "--to-round", "0", "--json");
+    String early = JSON.readTree(begun.out()).get("head").textValue();
+    assertThat(audit("verify", "--bundle", bundle, "--seal", early).out())
+        .contains("protects the run only up to there");
+
+    Path copy = temporary.resolve("copy");
+    assertThat(audit("export", run, "--bundle", bundle, "--out", copy).exitCode()).isZero();
+    for (JsonNode file : manifest.get("files")) {
+      String name = file.get("name").textValue();
+      assertThat(copy.resolve(name)).hasSameBinaryContentAs(bundle.resolve(name));
+    }
+    Files.createFile(copy.resolve("notes.txt"));
+    CommandRun extra = audit("verify", "--bundle", copy);
+    assertThat(extra.err().lines())
+        .containsExactly(
+            "The bundle has changed since its export: notes.txt is not listed in manifest.json.",
+            "Run %s is NOT verified: The bundle has changed since its export.".formatted(run));
+    assertThat(extra.out()).doesNotContain("is verified");
+    assertThat(extra.exitCode()).isOne();
+    CommandRun document = audit("verify", "--bundle", copy, "--json");
+    assertThat(JSON.readTree(document.out()).get("files").findValuesAsText("file"))
+        .containsExactly("notes.txt");
+    assertThat(JSON.readTree(document.out()).get("holds").asBoolean()).isFalse();
+    assertThat(document.exitCode()).isOne();
+    return bundle;
+  }
+
+  private void verifiesAllRunsIfNoneIsNamed() throws Exception {
+    Log kafka = Log.of(log);
+    kafka.define(Definitions.run("second").build());
+    while (kafka.find(Optional.of("second")).isEmpty()) {
+      Thread.sleep(10); // The broker ends a transaction after its answer.
+    }
+    assertThat(onLog("audit", "verify", "--quiet").out())
+        .contains("Run " + run + " is verified.")
+        .endsWith("Run second is verified so far: no round is closed yet.\n");
+    refused(
+        onLog("audit", "verify", "--to-round", "0"),
+        "--seal, --to-round and --from-checkpoint need the name of one run: " + run);
+  }
+
+  private void reportsErrorsInOneSentence(Path bundle) throws IOException {
+    Path full = Files.createDirectory(temporary.resolve("full"));
+    Files.createFile(full.resolve("x"));
+    refused(
+        audit("export", "--bundle", bundle, "--out", full),
+        "--out: " + full + " is not empty; a bundle needs a new or empty directory.");
+    refused(
+        audit("export", "other", "--bundle", bundle, "--out", temporary.resolve("new")),
+        "There is no run other in the bundle " + bundle + ".");
+    assertThat(temporary.resolve("new")).doesNotExist();
+    refused(
+        audit("export", "--bundle", full, "--out", temporary.resolve("new")),
+        "--bundle: " + full + " is not an evidence bundle: it has no manifest.json.");
+    refused(
+        audit("diff", run, run, "--dir", directory),
+        "RUN1 and RUN2 are both " + run + "; name two different runs, or another log for RUN2.");
+    refused(
+        audit("diff", run, run, "--bundle", bundle, "--with-dir", full),
+        "--with-dir " + full + " has no log of a demo or a comparison.");
+    refused(
+        audit("diff", run, run, "--bundle", bundle, "--with-bundle", full),
+        "--with-bundle: " + full + " is not an evidence bundle: it has no manifest.json.");
+    refused(
+        audit("export", "--bundle", full, "--dir", directory, "--out", full),
+        "[--dir=DIR] and [[--bootstrap=HOST:PORT] [--command-config=FILE] [--registry=URL] [--topic-prefix=TEXT]] and [--bundle=DIR] are mutually exclusive");
+  }
+
+  /** Calls a command on the log of the running cluster. */
+  private CommandRun onLog(String... arguments) {
+    return CommandRun.of(
+        Stream.concat(
+                Stream.of(arguments),
+                Stream.of("--bootstrap", log.bootstrapServers(), "--registry", log.registryUrl()))
+            .toArray(String[]::new));
+  }
+
+  private static List<String> withoutTime(CommandRun run) {
+    return run.out().lines().filter(line -> !line.endsWith(" per second.")).toList();
+  }
+
+  private void itsLogCanBeTailed() throws IOException {
+    CommandRun json = tail("rounds", "--json");
+    List<String> events = new ArrayList<>();
+    for (String line : json.out().lines().toList()) {
+      events.add(JSON.readTree(line).get("value").get("event").textValue());
+    }
+    assertThat(events)
+        .containsExactly(
+            "RunAccepted",
+            "AgentAccepted",
+            "AgentAccepted",
+            "RoundOpened",
+            "RoundClosed",
+            "RoundOpened",
+            "RoundClosed",
+            "RunFinished");
+
+    List<String> lines = tail().out().lines().toList();
+    assertThat(lines.stream().map(line -> line.split(" ")[0]).toList()).isSorted();
+    assertThat(lines).noneMatch(line -> line.contains("  internal."));
+    assertThat(lines.getFirst())
+        .containsPattern("  runs-\\d+@0  ")
+        .contains("  TrainingRun  ", "network lenet5");
+    assertThat(lines)
+        .anyMatch(
+            line -> line.contains("RoundClosed") && line.contains("{agent id agent-0, weight 5,"))
+        .anyMatch(line -> line.contains("MaskPublished") && line.contains("removed"));
+
+    assertThat(tail("--round", "1", "--agent", "agent-1").out().lines())
+        .anyMatch(line -> line.contains("  round 1, agent id agent-1,"))
+        .anyMatch(line -> line.contains("RoundClosed"))
+        .allMatch(line -> line.matches(".* round 1, .*|.* Agent(Joined|Present|Accepted) .*"))
+        .noneMatch(line -> line.contains(" round 1, agent id agent-0,"));
+
+    assertThat(tail("masks", "rounds", "--limit", "3").out().lines()).hasSize(3);
+    assertThat(tail("--run", "other").out()).isEmpty();
+    assertThat(tail("internal.closes").out()).contains("RoundClosed");
+  }
+
+  private CommandRun tail(String... arguments) {
+    CommandRun run = onLog(with(List.of("tail"), arguments));
+    assertThat(run.err()).isEmpty();
+    assertThat(run.exitCode()).isZero();
+    return run;
+  }
+
+  private void aRoundIsExplained() throws IOException {
+    CommandRun last = onLog("audit", "explain");
+    assertThat(last.err()).isEmpty();
+    assertThat(last.exitCode()).isZero();
+    assertThat(last.out())
+        .startsWith("Round 1 of run " + run)
+        .contains("recomputed and equal, bit for bit");
+
+    CommandRun json = onLog("audit", "explain", run, "--round=1", "--json");
+    assertThat(json.exitCode()).isZero();
+    assertThat(JSON.readTree(json.out()).at("/decision/version").intValue()).isEqualTo(1);
+
+    CommandRun unknown = onLog("audit", "explain", "--round", "2");
+    assertThat(unknown.exitCode()).isEqualTo(2);
+    assertThat(unknown.err().strip())
+        .isEqualTo("Run %s has closed rounds 0 to 1, but not round 2.", run);
+  }
+
+  /** Leaves the predictions of the newest model in a file. Returns its first line of output. */
+  private String aModelOfTheLogPredicts(Path data, JsonNode rounds) throws IOException {
+    Path report = temporary.resolve("predict.json");
+    Path predictions = temporary.resolve("predictions.csv");
+    CommandRun answers = onLog("predict", "--data=" + data, "--predictions=" + predictions);
+    assertThat(answers.err()).contains("Answered: 20 of 20");
+    List<String> predict = List.of("model", "benchmark", "--data", data.toString());
+
+    CommandRun newest = onLog(with(predict, "--batch=1,3", "--report=" + report));
+    assertThat(newest.err()).isEmpty();
+    assertThat(newest.exitCode()).isZero();
+    assertThat(newest.out())
+        .contains("after round 1: lenet5, mask 1, density 0.")
+        .contains(
+            "Dense and pruned predict the same class for all 20 samples; their logits differ");
+    assertThat(newest.out().lines().filter(line -> line.matches(" +[13] +(dense|pruned) .*")))
+        .hasSize(4);
+    JsonNode figures = JSON.readTree(report.toFile());
+    assertThat(figures.get("round").intValue()).isEqualTo(1);
+    assertThat(figures.get("density").doubleValue()).isLessThan(0.95);
+    assertThat(figures.get("pruned").get("parameters").intValue())
+        .isLessThan(figures.get("dense").get("parameters").intValue());
+    assertThat(figures.get("batches").findValuesAsText("batch")).containsExactly("1", "3");
+    for (JsonNode side : figures.get("batches").findValues("pruned")) {
+      assertThat(side.get("wallClockMillis").get("p50").doubleValue()).isPositive();
+      assertThat(side.get("accuracy").doubleValue()).isEqualTo(accuracy(predictions));
+    }
+
+    // The first round was trained and evaluated under the full mask.
+    CommandRun first = onLog(with(predict, "--batch=1", "--report=" + report, "--round=0"));
+    assertThat(first.exitCode()).isZero();
+    figures = JSON.readTree(report.toFile());
+    assertThat(figures.get("maskVersion").intValue()).isZero();
+    assertThat(figures.get("density").doubleValue()).isEqualTo(1);
+    for (JsonNode side : figures.get("batches").findValues("dense")) {
+      assertThat(side.get("accuracy")).isEqualTo(rounds.get(0).get("accuracy"));
+    }
+
+    assertThat(figures.get("run").textValue()).isEqualTo(run);
+    assertRefused(
+        with(predict, "--round=2"),
+        "--round is 2; run " + run + " has models for -1 (the initial model) to 1.");
+    assertRefused(with(predict, "other"), "The log has no run other.");
+    assertRefused(with(predict, "--batch=21"), "--batch is 21; there are only 20 images.");
+    return newest.out().lines().findFirst().orElseThrow();
+  }
+
+  private void assertRefused(String[] call, String sentence) {
+    CommandRun run = onLog(call);
+    assertThat(run.err().strip()).isEqualTo(sentence);
+    assertThat(run.exitCode()).isEqualTo(2);
+    assertThat(run.out()).isEmpty();
+  }
+
+  /** Reads only the files. */
+  private void anExportedModelPredictsAsThatOfTheLog(Path data, String headline) throws Exception {
+    Path predictions = temporary.resolve("predictions.csv");
+    List<String> predict = new ArrayList<>(List.of("predict", "--data", data.toString()));
+    predict.addAll(List.of("--predictions", predictions.toString()));
+
+    List<String> expected = Files.readAllLines(predictions);
+    Files.delete(predictions);
+
+    Path onnx = temporary.resolve("model.ONNX");
+    CommandRun run = export(onnx);
+    assertThat(run.out().lines()).first().isEqualTo(headline);
+    assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
+    CommandRun alone = CommandRun.of(with(predict, "--model=" + onnx));
+    assertThat(alone.exitCode()).isZero();
+    assertThat(Files.readAllLines(predictions)).isEqualTo(expected);
+
+    Path c = temporary.resolve("my-digits.c");
+    long right =
+        expected.stream()
+            .skip(1)
+            .map(line -> line.split(",", -1))
+            .filter(cells -> cells[1].equals(cells[2]))
+            .count();
+    String accuracy = String.format(Locale.ROOT, "accuracy %.4f", right / (expected.size() - 1.0));
+    run =
+        CommandRun.of(
+            "model", "export", "--model=" + onnx, "--out=" + c, "--int8", "--data=" + data);
+    assertThat(run.out())
+        .containsPattern(
+            "my_digits_predict.. needs [0-9.]+ kB of flash for constants, .* kB of RAM")
+        .contains("before rounding, " + accuracy);
+    assertThat(c).content().contains("typedef signed char", "int my_digits_predict(");
+
+    Path first = temporary.resolve("first.onnx");
+    run = export(first, "--round", "0");
+    assertThat(run.out()).contains("after round 0: lenet5, mask 0, density 1.0000");
+    assertThat(OnnxFile.read(first).mask().density()).isEqualTo(1);
+    run = export(first, "--round", "2");
+    assertThat(run.exitCode()).isEqualTo(2);
+    assertThat(run.err())
+        .matches("--round is 2; run demo-.* has models for -1 .the initial model. to 1.\\R");
+    run = export(onnx, "another");
+    assertThat(run.exitCode()).isEqualTo(2);
+    assertThat(run.err().strip()).isEqualTo("The log has no run another.");
+    assertThat(Path.of(first + ".part")).doesNotExist();
+  }
+
+  private CommandRun export(Path out, String... more) {
+    return onLog(with(List.of("model", "export", "--out", out.toString()), more));
+  }
+
+  /** The accuracy of a file of predictions. */
+  private static double accuracy(Path predictions) throws IOException {
+    List<String> lines = Files.readAllLines(predictions);
+    assertThat(lines.getFirst()).startsWith("image,label,predicted,p_0,p_1,");
+    int correct = 0;
+    for (int i = 1; i < lines.size(); i++) {
+      String[] fields = lines.get(i).split(",");
+      assertThat(fields[0]).isEqualTo(String.valueOf(i - 1));
+      assertThat(Double.parseDouble(fields[3 + Integer.parseInt(fields[2])])).isBetween(0.1, 1.0);
+      correct += fields[1].equals(fields[2]) ? 1 : 0;
+    }
+    return (double) correct / (lines.size() - 1);
+  }
+
+  private void writeAnUnreadableSubmission() throws Exception {
+    try (var producer =
+        new KafkaProducer<>(log.kafka(), new StringSerializer(), new ByteArraySerializer())) {
+      String topic = log.name(Topic.SUBMISSIONS);
+      int partition = LogKeys.runPartition(run, producer.partitionsFor(topic).size());
+      producer.send(new ProducerRecord<>(topic, partition, run, new byte[] {1, 2, 3})).get();
+    }
+  }
+
+  /**
+   * Writes the last aggregate again with one value changed and a matching digest. Returns its
+   * offset.
+   */
+  private long forgeAnAggregate() {
+    try (LogReader reader = new LogReader(log)) {
+      LogSerdes serdes = new LogSerdes(log.newRegistry());
+      reader.followFrom(Topic.AGGREGATES, 0, 0);
+      AggregateShard last = null;
+      while (!reader.hasReachedEnd()) {
+        for (LogReader.Entry entry : reader.poll(Duration.ofMillis(200))) {
+          last = serdes.aggregates.deserialize("aggregates", entry.value());
+        }
+      }
+      last.getValues().put(3, (byte) (last.getValues().get(3) ^ 0x40));
+      last.setDigest(ContentDigest.of(last));
+      long end = reader.position(Topic.AGGREGATES, 0).getAsLong();
+      try (TransactionalWriter writer = new TransactionalWriter(log, "forger", last.getRunId())) {
+        writer.begin();
+        writer.sendByShard(
+            Topic.AGGREGATES,
+            serdes.aggregates,
+            LogKeys.shard(last.getRunId(), last.getKind(), last.getShard()),
+            last.getShard(),
+            last);
+        writer.commit();
+      }
+      return end;
+    }
+  }
+
+  private static String[] with(List<String> arguments, String... more) {
+    return Stream.concat(arguments.stream(), Stream.of(more)).toArray(String[]::new);
+  }
+}

@@ -1,0 +1,221 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.console.CommandRun;
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.keys.KeyFile;
+import io.coppice.schemas.keys.PublicKeys;
+import io.coppice.testing.JavaProcess;
+import io.coppice.testing.SmallMnist;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the demo as a process and kills it. Restarted, it resumes with the same keys. */
+@Tag("slow")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class DemoProcessTest {
+
+  private static final int ROUNDS = 9;
+
+  @TempDir private Path temporary;
+
+  @Test
+  void killedDemoResumesIfItHasItsKeys() throws Exception {
+    Path data = SmallMnist.write(temporary.resolve("data"), 300, 100);
+    Path directory = temporary.resolve("run");
+    Path report = temporary.resolve("report.json");
+
+    List<String> call = call(data, directory, report, ROUNDS);
+    call.addAll(
+        List.of("--model", "logistic", "--link", "1mbit")); // slow enough to kill it in time
+    JavaProcess killed = Programs.coppice(temporary, call).start();
+    killed.awaitLine("round 2 of 8: ");
+    killed.kill();
+    assertThat(report).doesNotExist();
+
+    Path key = directory.resolve("keys").resolve("agent-1.pem");
+    Path kept = Files.move(key, temporary.resolve("kept.pem"));
+    itEndsAndSaysWhy(CommandRun.of(call.toArray(String[]::new)), key, fingerprint(kept));
+    Files.move(kept, key, StandardCopyOption.REPLACE_EXISTING);
+
+    CommandRun resumed = CommandRun.of(call.toArray(String[]::new));
+    assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
+    assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Resuming run demo-"));
+
+    JsonNode rounds = new ObjectMapper().readTree(report.toFile()).get("rounds");
+    assertThat(rounds.findValues("round").stream().map(JsonNode::intValue))
+        .containsExactlyElementsOf(IntStream.range(0, ROUNDS).boxed().toList());
+    assertThat(rounds.get(ROUNDS - 1).get("accuracy").isNumber()).isTrue();
+    theLogHolds(directory);
+  }
+
+  /** The dose raises the pressure at two sites, and lowers it at the third. */
+  @Test
+  void eachSiteKeepsTheModelThatSuitsIt() throws Exception {
+    List<String> rows = new ArrayList<>(List.of("site,dose,age,target"));
+    Random random = new Random(1);
+    for (int row = 0; row < 1200; row++) {
+      String site = List.of("north", "south", "../odd").get(row % 3);
+      float dose = random.nextFloat();
+      float pressure = (site.endsWith("odd") ? 1 - dose : dose) + random.nextFloat() / 10;
+      rows.add(site + "," + dose + "," + random.nextInt(20, 80) + "," + pressure);
+    }
+    Path table = Files.write(temporary.resolve("sites.csv"), rows);
+    Path report = temporary.resolve("report.json");
+    List<String> call = new ArrayList<>(List.of("demo", "--partition=by:site", "--rounds=5"));
+    call.addAll(
+        List.of("--data=" + table, "--dir=" + temporary.resolve("run"), "--report=" + report));
+
+    CommandRun demo = CommandRun.of(call.toArray(String[]::new));
+
+    assertThat(demo.out()).as(demo.toString()).contains("R² of each site on its own test data");
+    JsonNode odd =
+        new ObjectMapper()
+            .readTree(report.toFile())
+            .get("sites")
+            .valueStream()
+            .filter(site -> site.get("name").asText().equals("../odd"))
+            .findFirst()
+            .orElseThrow();
+    assertThat(odd.get("together").asDouble()).isNegative();
+    assertThat(odd.get("kept").asDouble()).isGreaterThan(0.9);
+    assertThat(Path.of(odd.get("model").asText()))
+        .isRegularFile()
+        .hasParent(temporary.resolve("run/sites"));
+  }
+
+  /**
+   * Runs the demo twice in a file system of 36 MB that grows in between, and that nobody else sees.
+   */
+  @Test
+  void fullDiskEndsTheDemoWithASentenceAndLosesNothing() throws Exception {
+    Path disk = Files.createDirectory(temporary.resolve("disk"));
+    assumeThat(onDisk(disk, "true", List.of()).start().waitFor())
+        .as("this system lets us mount a file system")
+        .isZero();
+    Path data = SmallMnist.write(temporary.resolve("data"), 300, 100);
+    List<String> call = call(data, disk.resolve("run"), temporary.resolve("report.json"), 10);
+    call.addAll(List.of("--model", "mlp", "--no-privacy", "--pruning", "none"));
+    Process demos =
+        onDisk(
+                disk,
+                "\"$@\"; echo code $?; mount -o remount,size=1g \"$0\"; \"$@\"; echo code $?",
+                Programs.coppice(temporary, call).builder().command())
+            .redirectErrorStream(true)
+            .start();
+    List<String> output = demos.inputReader().lines().toList();
+    int end = output.indexOf("code 1");
+    assertThat(end).as(String.join("\n", output)).isPositive();
+    assertThat(output.get(end - 1))
+        .startsWith("The disk of ")
+        .endsWith("give the same command again.");
+    assertThat(output.subList(end, output.size()))
+        .anyMatch(line -> line.startsWith("Resuming run demo-"))
+        .endsWith("code 0");
+  }
+
+  /**
+   * The other rings compute in plain loops. So does the audit here, like one on another machine.
+   */
+  @Test
+  void ringLearnsWithTheVectorKernels() throws Exception {
+    Path data = SmallMnist.write(temporary.resolve("data"), 3000, 500);
+    Path directory = temporary.resolve("run");
+    Path report = temporary.resolve("report.json");
+    List<String> call = new ArrayList<>(List.of("demo", "--data", data.toString()));
+    call.addAll(List.of("--dir", directory.toString(), "--report", report.toString()));
+    call.addAll(List.of("--agents", "3", "--rounds", "20", "--partition", "iid"));
+    List<String> vectors = List.of("--add-modules=jdk.incubator.vector", "-XX:TieredStopAtLevel=4");
+    try (JavaProcess demo = Programs.coppice(temporary, call).jvm(vectors).start()) {
+      assertThat(demo.awaitExit()).as(demo.output()).isZero();
+    }
+
+    assertThat(directory.resolve("coppice.log")).content().contains("Kernels: Vector API");
+    JsonNode end = new ObjectMapper().readTree(report.toFile()).get("final");
+    assertThat(end.get("accuracy").asDouble()).isGreaterThan(0.9);
+    CommandRun audit = CommandRun.of("audit", "verify", "--dir", directory.toString());
+    assertThat(audit.exitCode()).as(audit.toString()).isZero();
+  }
+
+  /** A shell script that runs with its own file system in this directory, {@code $0}. */
+  private static ProcessBuilder onDisk(Path directory, String script, List<String> arguments) {
+    List<String> command =
+        new ArrayList<>(
+            List.of("env", "unshare", "--user", "--map-root-user", "--mount", "sh", "-c"));
+    command.add("mount -t tmpfs -o size=36m none \"$0\" || exit; " + script);
+    command.add(directory.toString());
+    command.addAll(arguments);
+    return new ProcessBuilder(command);
+  }
+
+  private static void theLogHolds(Path directory) {
+    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+      Log kafka = Log.of(cluster.config());
+      assertThat(kafka.runs()).hasSize(1);
+      RunDefinition run = kafka.find(Optional.empty()).orElseThrow();
+      try (RunLog log = new RunLog(kafka, run, "read_committed")) {
+        log.readOn();
+        Proof.holdsFor(log);
+        everyAgentHasKeptItsKey(directory, log);
+      }
+    }
+  }
+
+  private static void everyAgentHasKeptItsKey(Path directory, RunLog log) {
+    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
+      Path file = directory.resolve("keys").resolve(agent + ".pem");
+      ByteBuffer key = Signatures.encode(KeyFile.read(file).getPublic());
+      assertThat(log.joins())
+          .filteredOn(joined -> joined.getAgentId().equals(agent))
+          .hasSizeGreaterThanOrEqualTo(1)
+          .allMatch(joined -> joined.getPublicKey().equals(key));
+    }
+    assertThat(log.joins()).hasSizeGreaterThan(3);
+  }
+
+  private static void itEndsAndSaysWhy(CommandRun demo, Path key, String lost) {
+    assertThat(demo.exitCode()).as(demo.toString()).isEqualTo(1);
+    assertThat(demo.err().lines().toList())
+        .last()
+        .asString()
+        .startsWith("In run demo-")
+        .endsWith(
+            String.format(
+                ", the key of agent agent-1 is %s, not %s. This agent signs with the key in %s; use"
+                    + " the right --key-file, or another --id.",
+                lost, fingerprint(key), key));
+  }
+
+  private static String fingerprint(Path key) {
+    return PublicKeys.fingerprint(KeyFile.read(key).getPublic());
+  }
+
+  private static List<String> call(Path data, Path directory, Path report, int rounds) {
+    List<String> call = new ArrayList<>(List.of("demo"));
+    call.addAll(List.of("--data", data.toString(), "--dir", directory.toString()));
+    call.addAll(List.of("--report", report.toString(), "--set", "pruning.initial=false"));
+    call.addAll(List.of("--rounds", String.valueOf(rounds), "--agents", "3"));
+    call.addAll(List.of("--local-steps", "2", "--batch", "5", "--partition", "iid"));
+    call.addAll(List.of("--set", "evaluation.every=2", "--set", "pruning.reconfigure-every=4"));
+    return call;
+  }
+}

@@ -1,0 +1,179 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.model.Checkpoints;
+import io.coppice.run.model.RunModels;
+import io.coppice.run.view.RunStatus;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.ShardKind;
+import io.coppice.testing.Definitions;
+import java.nio.ByteBuffer;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/**
+ * Whole runs with agents, an aggregator, a pruning service and a broker. Parts of the ring leave
+ * and return in the middle of a run. {@link Proof} recomputes every run from the agents' records.
+ */
+@ExtendWith(SharedCluster.class)
+class FederationTest {
+
+  private static LocalCluster ring;
+
+  @BeforeAll
+  static void open(LocalCluster shared) {
+    ring = shared;
+  }
+
+  @Test
+  void runIsRepeatedBitForBitAlthoughServicesAreReplaced() throws Exception {
+    Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
+    RunDefinition run =
+        ring.define(
+            TestRuns.prunefl("whole", 8, everybody)
+                .setInitialPruning(TestRuns.initialPruning())
+                .build());
+    for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
+      ring.startAgent(run, agent);
+    }
+    RunLog log = ring.finish(run);
+
+    theModelOfEveryCheckpointIsFoundByItsRound(log);
+    assertThat(log.closed()).hasSize(9).allMatch(c -> c.getReason() == CloseReason.ALL_REPORTED);
+    assertThat(log.masks())
+        .extracting(MaskPublished::getOrigin)
+        .containsExactly(
+            MaskOrigin.INITIAL,
+            MaskOrigin.INITIAL_PRUNING,
+            MaskOrigin.RECONFIGURATION,
+            MaskOrigin.RECONFIGURATION,
+            MaskOrigin.RECONFIGURATION);
+    assertThat(log.masks().getFirst().getDensity()).isEqualTo(1);
+    assertThat(log.masks().stream().skip(1)).allMatch(mask -> mask.getDensity() < 0.9);
+    assertThat(log.masks().stream().skip(2))
+        .allMatch(mask -> mask.getDecision().getRemoved().stream().anyMatch(n -> n > 0));
+    // There are checkpoints with the masks of rounds -1, 0 and 3, one by the clock before 6, and
+    // one at the end, 8. Before 5 and 7 it is too soon.
+    assertThat(log.checkpoints().stream().map(CheckpointShard::getRound).distinct())
+        .containsExactlyInAnyOrder(-1, 0, 3, 6, 8);
+    assertThat(log.roundsOf("agent-2")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
+
+    RunDefinition again =
+        ring.define(
+            TestRuns.prunefl("whole-again", 8, everybody)
+                .setInitialPruning(TestRuns.initialPruning())
+                .build());
+    RunLog copy = repeatWithRestarts(log, again);
+    assertThat(bits(copy)).isEqualTo(bits(log));
+    assertThat(copy.masks().stream().map(MaskPublished::getLayers))
+        .containsExactlyElementsOf(log.masks().stream().map(MaskPublished::getLayers).toList());
+    assertThat(model(copy)).isEqualTo(model(log));
+  }
+
+  private static void theModelOfEveryCheckpointIsFoundByItsRound(RunLog log) {
+    RunDefinition run = log.run();
+    log.checkpoints().stream()
+        .collect(Collectors.groupingBy(CheckpointShard::getRound))
+        .forEach(
+            (next, checkpoint) -> {
+              RunModel model = RunModels.after(next - 1, ring.kafka(), run).orElseThrow();
+              assertThat(model.round()).isEqualTo(next - 1);
+              Checkpoints.Collector collector = new Checkpoints.Collector();
+              checkpoint.forEach(collector::add);
+              Checkpoints.Checkpoint found = collector.latest().orElseThrow();
+              assertThat(model.maskVersion()).isEqualTo(found.maskVersion());
+              assertThat(found.values()).startsWith(model.parameters());
+              assertThat(LogTensors.toLog(model.mask()))
+                  .isEqualTo(log.masks().get(model.maskVersion()).getLayers());
+            });
+    RunModel newest = RunModels.newest(ring.kafka(), run).orElseThrow();
+    assertThat(newest.round()).isEqualTo(run.lastRound());
+    assertThat(newest.maskVersion()).isEqualTo(log.masks().size() - 1);
+  }
+
+  /** No device does this much work in time. */
+  @Test
+  void slowAgentsHandInWhatTheyHave() throws Exception {
+    int steps = 60_000;
+    int never = Integer.MAX_VALUE;
+    RunDefinition run =
+        ring.define(
+            TestRuns.tiny("weak", 2, new Participation(2, 2, 20L, null))
+                .setTraining(Definitions.training(steps, 1, 1e-3, 1.0))
+                .setInitialPruning(new InitialPruning(20, never, 500, 500, 0.0, 0.1, never, 3000L))
+                .build());
+    ring.startAgent(run, "agent-0");
+    ring.startAgent(run, "agent-1");
+    RunLog log = ring.finish(run);
+
+    assertThat(log.joins().stream().filter(join -> join.getCostProfile() != null))
+        .as("those that have offered initial pruning to others")
+        .isNotEmpty();
+    assertThat(log.closed()).hasSize(3);
+    assertThat(log.closed().getLast().getContributors())
+        .hasSize(2)
+        .allMatch(one -> one.getWeight() < steps);
+    try (RunView view = new RunView(ring.kafka(), run).readHistory()) {
+      assertThat(RunStatus.of(view).slow().values())
+          .hasSize(2)
+          .allMatch(text -> text.endsWith("of the steps of round 1"));
+    }
+  }
+
+  /** Sends the same updates to a second run, whose services are replaced on the way. */
+  private static RunLog repeatWithRestarts(RunLog original, RunDefinition copy) throws Exception {
+    try (Resubmission updates = new Resubmission(ring, original, copy)) {
+      updates.submitThrough(0);
+      ring.stopPruning();
+      ring.startPruning();
+      updates.submitThrough(2);
+      updates.awaitRound();
+      ring.stopAggregator();
+      updates.submit(); // while nobody aggregates
+      ring.startAggregator();
+      updates.submitThrough(5);
+      ring.stopAggregator();
+      ring.deleteAggregatorState();
+      ring.startAggregator();
+      updates.submitThrough(copy.lastRound());
+    }
+    return ring.finish(copy);
+  }
+
+  private record Block(int round, ShardKind kind, int shard, ByteBuffer values) {}
+
+  /** All aggregates of a run. */
+  private static List<Block> bits(RunLog log) {
+    return log.aggregates().stream()
+        .sorted(
+            Comparator.comparingInt(AggregateShard::getRound)
+                .thenComparing(AggregateShard::getKind)
+                .thenComparingInt(AggregateShard::getShard))
+        .map(a -> new Block(a.getRound(), a.getKind(), a.getShard(), a.getValues()))
+        .toList();
+  }
+
+  /** The final model. */
+  private static List<ByteBuffer> model(RunLog log) {
+    return log.checkpoints().stream()
+        .filter(c -> c.getRound() == log.run().lastRound() + 1)
+        .sorted(Comparator.comparingInt(CheckpointShard::getShard))
+        .map(CheckpointShard::getValues)
+        .toList();
+  }
+}

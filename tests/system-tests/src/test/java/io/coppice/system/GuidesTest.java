@@ -1,0 +1,134 @@
+package io.coppice.system;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.system.Machine.Command;
+import io.coppice.testing.Await;
+import io.coppice.testing.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Types the commands of the guides into a shell, as operators and partners do. */
+@Tag("slow")
+class GuidesTest extends CoalitionStory {
+
+  private final Random random = new Random(1);
+  private Command host;
+
+  /** The partner who reads the guides. */
+  private Machine reader;
+
+  @Test
+  void hospitals() throws IOException {
+    coalitions();
+    statistics();
+    series();
+    thinLinks();
+    years();
+  }
+
+  private void coalitions() throws IOException {
+    List<String> rows = Files.readAllLines(PATIENTS);
+    String head = rows.removeFirst();
+    Collections.shuffle(rows, random);
+    write(operator.file("test.csv"), head, rows.subList(450, 510));
+    write(operator.file("newest.csv"), head, rows.subList(510, 560));
+    try (Guide guide = new Guide("docs/coalitions.md")) {
+      host = operator.type(guide.next("fl.example.org", address));
+      host.await("Ctrl-C ends it");
+      operator.shell(guide.next("invite"));
+      String join = guide.next("join");
+      for (String name : List.of("clinic-c", "clinic-b", "clinic-a")) {
+        reader = hospital(name, Map.of());
+        write(
+            reader.file("patients.csv"),
+            head,
+            rows.subList(150 * joins.size(), 150 * (joins.size() + 1)));
+        accept(name, join.replace("clinic-a", name), "no");
+      }
+      joins.values().forEach(partner -> partner.await("Ready."));
+      assertThat(operator.shell(guide.next("run start") + " --rounds 5"))
+          .contains("Run tumours-1 is finished");
+      assertThat(reader.shell(guide.next("result")))
+          .contains("Run tumours-1 is verified.", "On patients.csv");
+      awaitFile("clinic-a/current/model.onnx");
+      write(reader.file("today.csv"), head, rows.subList(560, 565));
+      reader.shell(guide.next("predict"));
+      assertThat(reader.file("answers.csv")).content(UTF_8).hasLineCount(6);
+    }
+  }
+
+  private void statistics() {
+    try (Guide guide = new Guide("docs/statistics.md")) {
+      assertThat(operator.shell(guide.next("statistics"))).contains("mean radius", "450");
+      assertThat(reader.shell(guide.next("statistics"))).contains("mean radius", "450");
+    }
+  }
+
+  private void series() {
+    try (Guide guide = new Guide("docs/series.md")) {
+      assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");
+      awaitEnd("tumours-2");
+      operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
+      awaitEnd("tumours-3");
+      assertThat(operator.shell(guide.next("--dry-run"))).contains("newest.csv");
+    }
+  }
+
+  private void thinLinks() {
+    try (Guide guide = new Guide("docs/thin-links.md")) {
+      operator.shell(guide.next("run start"));
+      awaitEnd("tumours-4");
+    }
+  }
+
+  private void years() throws IOException {
+    try (Guide guide = new Guide("docs/years.md")) {
+      String needsRoot = "it changes the services of this machine";
+      guide.skip(
+          "coppice join clinic-a.invitation --data patients.csv --install-service", needsRoot);
+      assertThat(reader.shell(guide.next("join"))).contains("No question is open.");
+      guide.skip("coppice join --remove-service", needsRoot);
+
+      awaitChoice(reader, "tumours-2");
+      awaitChoice(reader, "tumours-4");
+      assertThat(reader.shell(guide.next("model use"))).contains("current model is tumours-2");
+      assertThat(reader.shell(guide.next("previous"))).contains("current model is tumours-1");
+
+      assertThat(operator.shell(guide.next("invite"))).contains("clinic-d.invitation");
+      assertThat(operator.shell(guide.next("--withdraw"))).contains("is no longer invited");
+
+      operator.shell(guide.next("/mnt/archive", "archive"));
+      assertThat(operator.shell(guide.next("/mnt/archive", "archive"))).contains("is verified.");
+
+      joins.values().forEach(Command::kill);
+      host.kill();
+      operator.shell(guide.next("rm"));
+      operator
+          .type(guide.next("new.example.org", "127.0.0.1:" + new FreePorts().next()))
+          .await("Ctrl-C ends it");
+      Files.copy(operator.file("coalition/moved.txt"), reader.file("moved.txt"));
+      reader.shell(guide.next("moved.txt"));
+      reader.type(guide.next("join")).await("Ready.");
+      assertThat(reader.shell("coppice run list --command-config clinic-a/relay.properties"))
+          .contains("tumours-4");
+    }
+  }
+
+  private void accept(String name, String join, String trustsWeights) throws IOException {
+    Files.copy(operator.file(name + ".invitation"), reader.file(name + ".invitation"));
+    joins.put(reader, reader.type(join));
+    joins.get(reader).answer("yes", "yes", trustsWeights);
+  }
+
+  private void awaitFile(String name) {
+    Await.until(name + " exists", () -> Files.exists(reader.file(name)), reader::output);
+  }
+}

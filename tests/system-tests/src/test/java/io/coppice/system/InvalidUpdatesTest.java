@@ -1,0 +1,171 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.page.live.LiveLog;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.LogPosition;
+import io.coppice.run.log.LogRecord;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RejectedRecord;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.system.RunLog.At;
+import io.coppice.testing.Definitions;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** Two honest agents train with one that sends invalid updates. */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class InvalidUpdatesTest {
+  private static final String VICTIM = "agent-1";
+
+  private static LocalCluster ring;
+
+  @BeforeAll
+  static void open(LocalCluster shared) {
+    ring = shared;
+  }
+
+  private static RunDefinition start(TrainingRun.Builder draft) throws InterruptedException {
+    RunDefinition run = ring.define(draft.build());
+    ring.startAgent(run, "agent-0");
+    ring.startAgent(run, VICTIM);
+    return run;
+  }
+
+  @Test
+  void pageNamesSilentAndRejectedAgents() throws Exception {
+    // Without the victim, no round closes before the test answers.
+    RunDefinition run = start(TestRuns.tiny("page", 5, new Participation(3, 2, 5_000L, null)));
+    try (LiveLog page = new LiveLog(ring.kafka());
+        HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+      agent.answer();
+      ring.stopAgent(VICTIM);
+      agent.answer(); // the victim may have been faster
+      int played = agent.answer();
+      RoundOpened open =
+          ring.await(
+                  run,
+                  "the next round is open",
+                  log -> log.open().filter(o -> o.getRound() > played).isPresent())
+              .open()
+              .orElseThrow();
+      agent.send(agent.sign(agent.update(open).with(0, Float.NaN)));
+      ring.await(
+          "the page names its invalid values",
+          () -> trouble(page, run, "handmade").contains("NON_FINITE"));
+      ring.await(
+          "the page names the silence of the victim",
+          () -> trouble(page, run, VICTIM).contains("has been silent"));
+      ring.startAgent(run, VICTIM);
+      agent.finish();
+    }
+  }
+
+  /** The trouble that the page shows for an agent; empty if there is none. */
+  private static String trouble(LiveLog page, RunDefinition run, String agent) {
+    return page.changes(Set.of(run.id()), "")
+        .path("runs")
+        .valueStream()
+        .filter(found -> found.get("run").asText().equals(run.id()))
+        .map(found -> found.path("missing").path(agent).asText())
+        .findFirst()
+        .orElse("");
+  }
+
+  @Test
+  void longUpdatesAreClippedAndTheAuditRepeatsThat() throws Exception {
+    TrainingRun.Builder draft =
+        TestRuns.tiny("clipped", 3, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+            .setShardValues(600);
+    draft.getTraining().setClip(true);
+    RunDefinition run = start(draft);
+    ring.startAgent(run, "agent-2");
+    RoundClosed last = ring.finish(run).closed().getLast();
+
+    assertThat(last.getFactors()).hasSize(3).filteredOn(factor -> factor < 1).hasSize(1);
+    MemoryEvidence evidence = ring.evidence(run);
+    assertThat(evidence.verify().holds()).isTrue();
+
+    // The operator mutes everybody in the last round, and makes the aggregates fit.
+    LogRecord entry =
+        evidence.first(Topic.ROUNDS, LedgerEntry.class, e -> e.getEvent().equals(last));
+    RoundClosed forged = RoundClosed.newBuilder(last).setFactors(List.of(0.0, 0.0, 0.0)).build();
+    forged.setDigest(ContentDigest.of(run.id(), forged));
+    evidence.put(entry, new LedgerEntry(run.id(), forged));
+    for (LogRecord record : evidence.all(Topic.AGGREGATES)) {
+      if (record.value() instanceof AggregateShard shard && shard.getRound() == last.getRound()) {
+        shard.setValues(ByteBuffer.allocate(shard.getValues().remaining()));
+        shard.setDigest(ContentDigest.of(shard));
+      }
+    }
+    assertThat(evidence.verify().violation().orElseThrow().what()).startsWith("Factor 0 is 0.0");
+  }
+
+  @Test
+  void someUpdatesAreInvalid() throws Exception {
+    // Even pruned, an update must have four shards to spoil.
+    RunDefinition run =
+        start(
+            TestRuns.tiny("bad-updates", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
+                .setShardValues(600));
+    try (Saboteur saboteur = new Saboteur(ring, run)) {
+      ring.await(
+          run,
+          "the end of the run, which the saboteur delays",
+          log -> {
+            saboteur.answer(log);
+            return log.isComplete();
+          });
+      RunLog log = ring.finish(run);
+
+      assertThat(saboteur.isDone()).isTrue();
+      assertThat(100 * saboteur.invalid().size()).isGreaterThan(log.submissions().size());
+      Map<ByteBuffer, RejectReason> rejected =
+          log.rejectionsOf(Saboteur.ID).stream()
+              .collect(
+                  Collectors.toMap(UpdateRejected::getSubmissionDigest, UpdateRejected::getReason));
+      saboteur
+          .invalid()
+          .forEach((digest, reasons) -> assertThat(rejected.get(digest)).isIn(reasons));
+      // It had another try each time, and used it.
+      assertThat(log.roundsOf(Saboteur.ID))
+          .containsExactlyElementsOf(
+              IntStream.rangeClosed(run.firstRound(), run.lastRound()).boxed().toList());
+      assertThat(log.unreadable())
+          .extracting(At::place)
+          .containsExactlyInAnyOrderElementsOf(saboteur.undecodable());
+      assertThat(log.records(Topic.REJECTS))
+          .extracting(at -> placeOf((RejectedRecord) at.value()))
+          .containsAll(saboteur.undecodable());
+    }
+  }
+
+  private LogPosition placeOf(RejectedRecord rejected) {
+    Topic topic =
+        Stream.of(Topic.UPDATES, Topic.SUBMISSIONS)
+            .filter(t -> ring.cluster().name(t).equals(rejected.getTopic()))
+            .findFirst()
+            .orElseThrow();
+    return new LogPosition(topic, rejected.getPartition(), rejected.getOffset());
+  }
+}

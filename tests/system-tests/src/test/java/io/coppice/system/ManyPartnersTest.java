@@ -1,0 +1,249 @@
+package io.coppice.system;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+
+import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerHome;
+import io.coppice.console.CommandRun;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.partner.PartnerNode;
+import io.coppice.partner.Questions;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayServer;
+import io.coppice.relay.RelayServer.Door;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.user.Digests;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.UpdateShard;
+import io.coppice.schemas.keys.TrustedKeysFile;
+import io.coppice.service.StopSignal;
+import io.coppice.testing.Await;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** More partners than a run has keepers. Each is what {@code coppice join} runs, in a thread. */
+@Tag("slow")
+class ManyPartnersTest {
+  private static final String QUESTION = "Do you rely on these keepers?";
+
+  private record Member(PartnerHome home, Log log, StringWriter output) {}
+
+  private final List<Member> members = new ArrayList<>();
+  private final List<Thread> running = new ArrayList<>();
+  private final InputStream terminal = System.in;
+  @TempDir private Path directory;
+  private LocalCluster ring;
+  private Coalition coalition;
+  private RelayServer relay;
+
+  @BeforeEach
+  void open() throws Exception {
+    Dataset test = Datasets.open(table("operator"), Split.TEST);
+    ring = new LocalCluster(test, test, directory.resolve("streams"));
+    try (ServerSocket socket = new ServerSocket(0)) {
+      coalition =
+          Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
+    }
+    Door door = Door.open(coalition, coalition.address().getPort()).narrowed();
+    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+  }
+
+  @AfterEach
+  void close() throws InterruptedException {
+    System.setIn(terminal);
+    stop(running);
+    relay.close();
+    ring.close();
+  }
+
+  private static void stop(List<Thread> threads) throws InterruptedException {
+    threads.forEach(Thread::interrupt);
+    for (Thread thread : threads) {
+      thread.join();
+    }
+  }
+
+  /** The owners have compared their words, which take long to compute. */
+  private void invite(int count) throws IOException {
+    StringBuilder set = new StringBuilder("yes");
+    for (int p = 0; p < count; p++) {
+      String name = "p%02d".formatted(p);
+      PartnerHome home = new PartnerHome(name, Files.createDirectory(directory.resolve(name)));
+      Invitation invitation = coalition.invite(name);
+      Log log = home.connect(invitation, home.member(invitation, Optional.empty()));
+      members.add(new Member(home, log, new StringWriter()));
+
+      set.append(' ').append(TrustedKeysFile.line(name, home.key().getPublic()).replace(' ', ':'));
+    }
+    for (Member member : members) {
+      Files.writeString(member.home.file("sets.txt"), set);
+    }
+  }
+
+  private Path table(String name) throws IOException {
+    Random random = new Random(name.hashCode());
+    StringBuilder rows = new StringBuilder("age,pressure,label\n");
+    for (int row = 0; row < 120; row++) {
+      rows.append(
+          String.format(
+              Locale.ROOT,
+              "%.2f,%.2f,%s%n",
+              random.nextGaussian(50 + row % 2 * 20, 8),
+              random.nextGaussian(120, 10),
+              row % 2 == 0 ? "well" : "ill"));
+    }
+    return Files.writeString(directory.resolve(name + ".csv"), rows);
+  }
+
+  /** The owner answers one question. */
+  private void join(List<Member> some) throws IOException {
+    for (Member member : some) {
+      PrintWriter out = new PrintWriter(member.output, true);
+      LocalDataSource data =
+          new LocalDataSource(member.home, table(member.home.partner()), out::println);
+      System.setIn(new ByteArrayInputStream("y\n".getBytes(UTF_8)));
+      Questions questions = new Questions(member.home, member.log, out);
+      running.add(
+          Thread.ofPlatform()
+              .start(
+                  () -> {
+                    try (StopSignal stop = new StopSignal();
+                        PartnerNode taking = new PartnerNode(member.home, member.log, data, out)) {
+                      taking.run(questions, () -> {}, stop);
+                    } catch (InterruptedException e) {
+                      out.println("stopped");
+                    }
+                  }));
+    }
+  }
+
+  private String start(String options) {
+    CommandRun start =
+        assertTimeoutPreemptively(
+            Await.LIMIT,
+            () -> ring.command("run start --coalition " + coalition.directory() + " " + options));
+    return start.out() + start.err();
+  }
+
+  private RunDefinition run(String id) {
+    return ring.kafka().find(Optional.of(id)).orElseThrow();
+  }
+
+  private RunLog finish(String id) throws InterruptedException {
+    RunDefinition run = run(id);
+    RunLog log =
+        ring.await(
+            run,
+            "the run is complete",
+            found -> {
+              members.forEach(
+                  member ->
+                      assertThat(member.output.toString()).doesNotContain("The question is kept"));
+              return found.isComplete();
+            });
+    assertThat(ring.verify(run).holds()).isTrue();
+    return log;
+  }
+
+  /** All large records that a partner downloads pass its cache. */
+  private long updatesOfOthers(Member member, RunLog log) {
+    return log.records(Topic.UPDATES).stream()
+        .map(record -> (UpdateShard) record.value())
+        .filter(shard -> !shard.getAgentId().startsWith(member.home.partner()))
+        .map(
+            shard ->
+                ring.serdes()
+                    .updates
+                    .serialize(Topic.UPDATES.name(ring.cluster().topicPrefix()), shard))
+        .map(value -> Digests.sha256(value))
+        .filter(digest -> Files.exists(member.home.file("record-cache").resolve(digest)))
+        .count();
+  }
+
+  @Test
+  void elevenTrainASeriesAndOnlyKeepersReadUpdates() throws Exception {
+    invite(11);
+    join(members);
+    String first = "--run eleven-1 --rounds 2 --data " + table("operator");
+
+    assertThat(start(first + " --set privacy.quorum=10"))
+        .contains("without privacy.epsilon it must be 11");
+    assertThat(start(first + " --set privacy.keepers=p01,p02")).contains("of 11 agents");
+    List<RunLog> logs = List.of(finish("eleven-1-statistics"), finish("eleven-1"));
+    assertThat(start("--from last:eleven-1 --rounds 1")).contains("The keepers are p01, p02;");
+
+    assertThat(finish("eleven-2").closed().getLast().getContributors()).hasSize(11);
+    Member relying = members.getLast();
+    Await.until(
+        "it has its model",
+        () -> relying.home.lines("models.txt").toString().contains("eleven-2 "),
+        relying.output::toString);
+    assertThat(relying.home.file("current/model.onnx.card.json"))
+        .content()
+        .contains("Not verified here", "p01, p02");
+    assertThat(relying.output.toString()).containsOnlyOnce(QUESTION);
+    assertThat(members.get(1).output.toString()).doesNotContain(QUESTION);
+    for (RunLog log : logs) {
+      assertThat(updatesOfOthers(members.get(1), log)).isPositive();
+      assertThat(updatesOfOthers(relying, log)).isZero();
+    }
+  }
+
+  @Test
+  void thirtyFinishWithNoiseWhileAThirdAreAway() throws Exception {
+    invite(30);
+    members.forEach(member -> member.home.rememberLimit("8"));
+    assertThat(
+            start(
+                "--run thirty --rounds 3 --model logistic --set privacy.epsilon=8 --set agents.deadline=15s --data "
+                    + table("operator")))
+        .contains("The keepers are p00, p01, p02;", "needs 15 of 30 partners");
+
+    // Five leave after they have joined, and five never come.
+    join(members.subList(0, 25));
+    RunDefinition run = run("thirty");
+    ring.await(
+        run,
+        "agents and keepers have joined",
+        log ->
+            log.joins().stream()
+                    .map(joined -> joined.getAgentId())
+                    .filter(id -> id.endsWith("-agent"))
+                    .distinct()
+                    .count()
+                == 25);
+    stop(running.subList(20, 25));
+    assertThat(ring.command("run resume thirty").err()).isEmpty();
+
+    assertThat(finish("thirty").closed())
+        .hasSize(3)
+        .allSatisfy(
+            closed -> {
+              assertThat(closed.getContributors()).hasSizeBetween(15, 20);
+              assertThat(closed.getVoided()).isZero();
+            });
+  }
+}

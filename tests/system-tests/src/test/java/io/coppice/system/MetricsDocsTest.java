@@ -1,0 +1,113 @@
+package io.coppice.system;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.agent.AgentService;
+import io.coppice.console.observe.MetricTable;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.schemas.AgentAccepted;
+import io.coppice.schemas.Evaluation;
+import io.coppice.schemas.EvaluationMode;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.testing.Definitions;
+import io.coppice.testing.Partners;
+import io.coppice.testing.Submissions;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The table in docs/metrics.md must match the exported metrics. If it does not, the test writes a
+ * new one to target/metrics.md.
+ */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class MetricsDocsTest {
+
+  @TempDir private Path memory;
+
+  @Test
+  void docsHaveTheTableOfAllMetrics(LocalCluster ring) throws Exception {
+    Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
+    TrainingRun federated = measured("federated", 3, both);
+    federated.setEvaluation(new Evaluation(1, EvaluationMode.FEDERATED, 0));
+    RunDefinition central = ring.define(measured("central", 5, both));
+    writeGarbage(ring, central);
+    ring.startAgent(central, "agent-0");
+    ring.await(central, "an agent", l -> has(l, AgentAccepted.class));
+    submitInTheNameOf("agent-0", ring, central);
+    ring.await(central, "the rejection", l -> has(l, UpdateRejected.class));
+    ring.startAgent(central, "agent-1");
+    ring.finishAmidMutants(central);
+    RunDefinition second = ring.define(federated);
+    ring.startAgent(second, "agent-0");
+    ring.startAgent(second, "agent-1");
+    ring.finishAmidMutants(second);
+    Partners partners = new Partners("east", "north", "west");
+    String[] agents = {"agent-0", "agent-1", "agent-2"};
+    Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
+    RunDefinition secret =
+        ring.define(ring.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
+    ring.startKeepers(partners, memory);
+    List.of(agents).forEach(agent -> ring.startAgent(secret, agent));
+    ring.finish(secret);
+
+    try (AgentService bystander = ring.bystander("agent-2")) {
+      assertThat(bystander.phases()).isEmpty();
+      String table = MetricTable.of(ring.scrape());
+      Files.writeString(Path.of("target", "metrics.md"), table);
+      assertThat(MetricTable.docs()).contains(table);
+    }
+  }
+
+  private static TrainingRun measured(String id, int rounds, Participation participation) {
+    TrainingRun.Builder run = TestRuns.tiny(id, rounds, participation);
+    run.getCost().setFleetQuantile(1.0);
+    return run.build();
+  }
+
+  private static boolean has(RunLog log, Class<?> event) {
+    return !log.events(event).isEmpty();
+  }
+
+  /** Writes records that the aggregator rejects and readers of the run ignore. */
+  private static void writeGarbage(LocalCluster ring, RunDefinition run) throws Exception {
+    Map<String, Object> settings = ring.cluster().kafka();
+    try (KafkaProducer<byte[], byte[]> producer =
+        new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
+      String masks = ring.cluster().name(Topic.MASKS);
+      int partition = LogKeys.runPartition(run.id(), producer.partitionsFor(masks).size());
+      producer
+          .send(new ProducerRecord<>(masks, partition, run.id().getBytes(UTF_8), new byte[] {1, 2}))
+          .get();
+    }
+  }
+
+  /** Writes a submission without the agent's signature. */
+  private static void submitInTheNameOf(String agentId, LocalCluster ring, RunDefinition run) {
+    try (TransactionalWriter writer =
+        new TransactionalWriter(ring.cluster(), "somebody-else", run.id())) {
+      writer.begin();
+      writer.sendByRun(
+          Topic.SUBMISSIONS,
+          ring.serdes().submissions,
+          run.id(),
+          Submissions.of(run.id(), 0, agentId));
+      writer.commit();
+    }
+  }
+}

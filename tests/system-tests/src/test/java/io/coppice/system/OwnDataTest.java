@@ -1,0 +1,137 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.agent.AgentIdentity;
+import io.coppice.agent.AgentKey;
+import io.coppice.agent.AgentMetrics;
+import io.coppice.agent.AgentRunner;
+import io.coppice.agent.DeviceLink;
+import io.coppice.agent.SharedDevice;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.run.AgentData;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.Consent;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Partners have their own tables, none of which has all classes. */
+@ExtendWith(SharedCluster.class)
+class OwnDataTest {
+
+  private static final List<String> CLASSES = List.of("young", "rich", "old");
+
+  private final Random random = new Random(5);
+  @TempDir private Path directory;
+
+  @Test
+  void agentsThatLackClassesTrainOneModel(LocalCluster ring) throws Exception {
+    RunDefinition run = ring.define(definition());
+    SharedDevice device = new SharedDevice(1);
+    try (AgentRunner first =
+            agent(ring, run, device, "table-0", "age,income,label", "old", "young");
+        AgentRunner second =
+            agent(ring, run, device, "table-1", "income,age,label", "rich", "old");
+        AgentRunner third =
+            agent(ring, run, device, "table-2", "age,income,label", "old", "poor")) {
+      ring.finish(run);
+      first.join();
+      second.join();
+      third.join();
+      assertThat(third.isRefused()).isTrue();
+      assertThat(third.fault())
+          .contains(
+              "Run tables cannot use the data of agent table-2: "
+                  + directory.resolve("table-2.csv")
+                  + ":3: There is no class 'poor' in this run; its classes are young, rich, old.");
+      RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
+      Dataset all = table("all", "income,id,age,label", "rich", "young", "old");
+      try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
+        assertThat(evaluator.evaluate(model.parameters(), model.mask(), run.fit(all)).accuracy())
+            .isGreaterThan(0.95);
+      }
+    }
+  }
+
+  private static TrainingRun definition() {
+    return new RunDraft()
+        .set("data.classes=" + CLASSES)
+        .set(
+            "data.columns=[{kind: number, name: age, mean: 40, deviation: 20},"
+                + " {kind: number, name: income, mean: 50000, deviation: 30000}]")
+        .set("agents.expected=2")
+        .set("agents.quorum=2")
+        .set("rounds=20")
+        .set("evaluation.mode=federated")
+        .set("pruning.initial=false")
+        .complete()
+        .setRunId("tables")
+        .setCreatedAt(Instant.now())
+        .build();
+  }
+
+  private AgentRunner agent(
+      LocalCluster ring,
+      RunDefinition run,
+      SharedDevice device,
+      String id,
+      String header,
+      String... classes)
+      throws IOException {
+    AgentData data = AgentData.of(table(id, header, classes));
+    AgentRunner runner =
+        new AgentRunner(
+            ring.kafka(),
+            run,
+            new AgentIdentity(
+                id,
+                AgentKey.inMemory(Signatures.newKeyPair()),
+                Consent.ANY,
+                Optional.empty(),
+                Optional.empty()),
+            () -> data,
+            device,
+            DeviceLink.LOCAL,
+            new AgentMetrics(new SimpleMeterRegistry(), id, run.id()));
+    runner.start();
+    return runner;
+  }
+
+  private Dataset table(String name, String header, String... classes) throws IOException {
+    StringBuilder text = new StringBuilder(header).append('\n');
+    for (int row = 0; row < 120; row++) {
+      String label = classes[row % classes.length];
+      double age = (label.equals("young") ? 15 : label.equals("old") ? 70 : 45) + noise(5);
+      double income = (label.equals("rich") ? 90_000 : 30_000) + noise(9000);
+      text.append(
+          header
+                  .replace("age", String.valueOf(age))
+                  .replace("income", String.valueOf(income))
+                  .replace("id", "no. " + row)
+                  .replace("label", label)
+              + "\n");
+    }
+    return Datasets.open(Files.writeString(directory.resolve(name + ".csv"), text), Split.TRAIN);
+  }
+
+  private double noise(double most) {
+    return (random.nextDouble() * 2 - 1) * most;
+  }
+}

@@ -1,0 +1,174 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.TransactionalWriter;
+import io.coppice.run.policy.Inheritance;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.StartMask;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Definitions;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/**
+ * Runs the policies in the whole ring. A replay of the log must decide the same masks. {@link
+ * SeriesTest} has {@code units}.
+ */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class PoliciesTest {
+
+  private static final double DENSITY = 0.3;
+
+  private static LocalCluster ring;
+
+  @BeforeAll
+  static void open(LocalCluster shared) {
+    ring = shared;
+  }
+
+  /** A run of a small network with two agents, as the command would define it. */
+  private static TrainingRun.Builder definition(String policy, int rounds) {
+    Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
+    TrainingRun.Builder run = TestRuns.tiny(policy + "-run", rounds, both);
+    run.getPruning().setPolicy(policy);
+    return run;
+  }
+
+  private static TrainingRun scheduled(TrainingRun.Builder run) {
+    MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
+    TrainingRun draft = run.build();
+    policy.check(draft);
+    run.getPruning().setDecisions(policy.schedule(draft));
+    return run.build();
+  }
+
+  private static RunLog finish(TrainingRun run) throws Exception {
+    RunDefinition definition = ring.define(run);
+    for (int a = 0; a < run.getParticipation().getExpectedAgents(); a++) {
+      ring.startAgent(definition, "agent-" + a);
+    }
+    RunLog log = ring.finishAmidMutants(definition);
+    assertThat(ring.audit(definition).masks()).isEqualTo(log.masks().size() - 1);
+    return log;
+  }
+
+  private static Mask mask(RunLog log, MaskPublished published) {
+    return LogTensors.fromLog(log.run().layout(), published.getLayers());
+  }
+
+  @Test
+  void snipPrunesOnceAfterTheFirstRound() throws Exception {
+    TrainingRun.Builder run = definition("snip", 4);
+    run.getPruning().setTargetDensity(DENSITY);
+    RunLog log = finish(scheduled(run));
+    assertThat(log.masks()).hasSize(2);
+    assertThat(log.masks().getLast().getEffectiveRound()).isEqualTo(1);
+    assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY, DENSITY + 0.01);
+    auditFindsAMaskThatNobodyDecided(log);
+  }
+
+  private static void auditFindsAMaskThatNobodyDecided(RunLog log) throws Exception {
+    MaskPublished forged =
+        MaskPublished.newBuilder(log.masks().getLast()).setVersion(2).setEffectiveRound(3).build();
+    forged.setDigest(ContentDigest.of(forged));
+    String id = log.run().id();
+    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), "forger", id)) {
+      writer.begin();
+      writer.sendByRun(Topic.MASKS, ring.serdes().masks, id, forged);
+      writer.commit();
+    }
+    assertThat(ring.verify(log.run()).violation().orElseThrow().getMessage())
+        .startsWith("masks-")
+        .endsWith("The run has no further mask.");
+  }
+
+  @Test
+  void iterativePruningEndsAtItsDensity() throws Exception {
+    TrainingRun.Builder run = definition("iterative", 6);
+    run.getPruning().setTargetDensity(DENSITY);
+    run.getPruning().setDecisions(new DecisionSchedule(1, 2, 5, DecisionUpload.NOTHING));
+    RunLog log = finish(run.build());
+    assertThat(log.masks()).hasSize(4);
+    for (int m = 1; m < log.masks().size(); m++) {
+      assertThat(mask(log, log.masks().get(m)).grownSince(mask(log, log.masks().get(m - 1))))
+          .containsOnly(0);
+    }
+    assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY, DENSITY + 0.01);
+  }
+
+  @Test
+  void onlineResumesInANewPruningService() throws Exception {
+    RunDefinition run = ring.define(scheduled(definition("online", 16)));
+    for (int a = 0; a < 2; a++) {
+      ring.startAgent(run, "agent-" + a);
+    }
+    ring.await(run, "a few decisions", log -> log.hasClosed(6));
+    ring.stopPruning();
+    ring.startPruning();
+    RunLog log = ring.finish(run);
+    assertThat(log.masks()).hasSizeGreaterThan(10);
+    assertThat(log.masks().getLast().getDensity()).isLessThan(1);
+    assertThat(log.submissions()).anyMatch(submission -> submission.getProbe() != null);
+
+    int checkpoints = log.checkpoints().size();
+    ring.stopPruning();
+    ring.startPruning();
+    ring.awaitPruningIdle();
+    log.readOn();
+    assertThat(log.checkpoints()).as("nothing was left to do").hasSize(checkpoints);
+  }
+
+  @Test
+  void finishedRunGivesItsMaskAndInitialWeights() throws Exception {
+    RunLog source = finish(scheduled(definition("prunefl", 3)));
+    MaskPublished last = source.masks().getLast();
+    assertThat(last.getDensity()).isLessThan(1);
+    var lent =
+        new Inheritance.Source(
+            last.getDensity(),
+            new StartMask(source.run().id(), last.getVersion(), last.getDigest()),
+            source.run().definition().getSeed());
+    TrainingRun reinit = definition("reinit", 2).build();
+    MaskPolicy.named("reinit").inherits().apply(lent, reinit);
+    TrainingRun random = definition("random-reinit", 2).build();
+    MaskPolicy.named("random-reinit").inherits().apply(lent, random);
+
+    RunLog ticket = finish(scheduled(TrainingRun.newBuilder(reinit)));
+    RunLog control = finish(scheduled(TrainingRun.newBuilder(random)));
+    assertThat(ticket.masks()).hasSize(1);
+    assertThat(ticket.masks().getFirst().getLayers()).isEqualTo(last.getLayers());
+    assertThat(control.masks().getFirst().getLayers()).isEqualTo(last.getLayers());
+    assertThat(ticket.run().initialParameters()).isEqualTo(source.run().initialParameters());
+    assertThat(control.run().initialParameters()).isNotEqualTo(source.run().initialParameters());
+  }
+
+  @Test
+  void roundAsksOnlySomeOfTheAgents() throws Exception {
+    TrainingRun.Builder run = definition("prunefl", 9).setRunId("selected");
+    run.setParticipation(new Participation(5, 1, Definitions.NO_DEADLINE, 2));
+    RunLog log = finish(scheduled(run));
+    Set<String> asked = new TreeSet<>();
+    for (RoundOpened opened : log.events(RoundOpened.class)) {
+      assertThat(opened.getParticipants()).hasSize(2);
+      asked.addAll(opened.getParticipants());
+    }
+    assertThat(asked).hasSizeGreaterThan(3);
+    assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 2);
+  }
+}

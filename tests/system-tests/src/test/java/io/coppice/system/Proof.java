@@ -1,0 +1,453 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.encoding.Encoding;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.LogPosition;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.RoundOutcome;
+import io.coppice.schemas.AgentJoined;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contribution;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.LayerMask;
+import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.LongSums;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.ProbeLosses;
+import io.coppice.schemas.Regrow;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TensorDefinition;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateShard;
+import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.system.RunLog.At;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Recomputes a finished run from the agents' records and compares every record bit for bit. It
+ * shares only the arithmetic with the services.
+ */
+final class Proof {
+
+  private final RunLog log;
+  private final RunDefinition run;
+  private final Map<Integer, RoundClosed> closed = new TreeMap<>();
+  private final Map<ByteBuffer, UpdateSubmitted> submissions = new HashMap<>();
+  private final Map<LogPosition, UpdateShard> updates = new HashMap<>();
+
+  private Proof(RunLog log) {
+    this.log = log;
+    this.run = log.run();
+    for (UpdateSubmitted submission : log.submissions()) {
+      submissions.put(ContentDigest.of(submission), submission);
+    }
+    for (At<?> update : log.records(Topic.UPDATES)) {
+      updates.put(update.place(), (UpdateShard) update.value());
+    }
+  }
+
+  static void holdsFor(RunLog log) {
+    Proof proof = new Proof(log);
+    proof.theLedgerIsAChainOfAllRounds();
+    proof.everyContributorSubmittedOnce();
+    assertThat(withoutVerdict(log)).isEmpty();
+    proof.everyAggregateIsTheMeanOfItsContributions();
+    proof.everyMaskAndCheckpointFollows();
+  }
+
+  private void theLedgerIsAChainOfAllRounds() {
+    assertThat(log.closed())
+        .extracting(RoundClosed::getRound)
+        .containsExactlyElementsOf(
+            IntStream.rangeClosed(run.firstRound(), run.lastRound()).boxed().toList());
+    ByteBuffer previous = ByteBuffer.allocate(0);
+    for (RoundClosed round : log.closed()) {
+      assertThat(round.getPreviousDigest()).isEqualTo(previous);
+      assertThat(round.getDigest()).isEqualTo(ContentDigest.of(run.id(), round));
+      previous = round.getDigest();
+      closed.put(round.getRound(), round);
+    }
+  }
+
+  private void everyContributorSubmittedOnce() {
+    for (RoundClosed round : closed.values()) {
+      assertThat(round.getContributors()).isNotEmpty();
+      assertThat(round.getContributors())
+          .extracting(Contributor::getAgentId)
+          .doesNotHaveDuplicates();
+      for (Contributor contributor : round.getContributors()) {
+        UpdateSubmitted submission = submissions.get(contributor.getSubmissionDigest());
+        assertThat(submission).isNotNull();
+        assertThat(submission.getRound()).isEqualTo(round.getRound());
+        assertThat(submission.getAgentId()).isEqualTo(contributor.getAgentId());
+        assertThat(submission.getWeight()).isEqualTo(contributor.getWeight());
+        assertThat(log.joins())
+            .filteredOn(joined -> joined.getAgentId().equals(submission.getAgentId()))
+            .anyMatch(joined -> isSignedAs(joined, submission));
+      }
+    }
+  }
+
+  /** Whether the agent's key signed it; an agent without a key must not sign. */
+  private static boolean isSignedAs(AgentJoined joined, UpdateSubmitted submission) {
+    return joined.getPublicKey().hasRemaining()
+        ? Signatures.isSignedBy(submission, Signatures.publicKey(joined.getPublicKey()))
+        : !submission.getSignature().hasRemaining();
+  }
+
+  /** Submissions that the ledger neither counts nor rejects. At the end, there are none. */
+  static List<UpdateSubmitted> withoutVerdict(RunLog log) {
+    Set<ByteBuffer> known = new HashSet<>();
+    log.closed().forEach(r -> r.getContributors().forEach(c -> known.add(c.getSubmissionDigest())));
+    log.closed().forEach(r -> r.getUnblindings().forEach(u -> known.add(u.getSubmissionDigest())));
+    log.events(UpdateRejected.class).forEach(r -> known.add(r.getSubmissionDigest()));
+    return log.records(Topic.SUBMISSIONS).stream()
+        .filter(at -> at.key().equals(log.run().id())) // others are in 'rejects'
+        .map(at -> (UpdateSubmitted) at.value())
+        .filter(submission -> !known.contains(ContentDigest.of(submission)))
+        .toList();
+  }
+
+  private void everyAggregateIsTheMeanOfItsContributions() {
+    List<At<?>> aggregates = new ArrayList<>(log.records(Topic.AGGREGATES));
+    aggregates.addAll(log.records(Topic.IMPORTANCE));
+    Map<Integer, List<At<?>>> byRound =
+        aggregates.stream()
+            .collect(Collectors.groupingBy(at -> ((AggregateShard) at.value()).getRound()));
+    assertThat(byRound.keySet()).isEqualTo(closed.keySet());
+    byRound.forEach(
+        (number, shards) -> {
+          RoundClosed round = closed.get(number);
+          assertThat(shards)
+              .extracting(at -> (AggregateShard) at.value())
+              .extracting(shard -> List.of(shard.getKind(), shard.getShard()))
+              .doesNotHaveDuplicates()
+              .hasSize(round.getDeltaShards() + round.getImportanceShards());
+          shards.forEach(
+              at -> isTheMean((AggregateShard) at.value(), at.place().partition(), round));
+        });
+  }
+
+  /** Computes the mean with plain arithmetic instead of the aggregator's sums. */
+  private void isTheMean(AggregateShard aggregate, int partition, RoundClosed round) {
+    boolean delta = aggregate.getKind() == ShardKind.DELTA;
+    long totalWeight = round.getContributors().stream().mapToLong(Contributor::getWeight).sum();
+    Map<String, Contributor> contributors =
+        round.getContributors().stream()
+            .collect(Collectors.toMap(Contributor::getAgentId, contributor -> contributor));
+    round
+        .getUnblindings()
+        .forEach(
+            u ->
+                contributors.put(
+                    u.getKeeper(), new Contributor(u.getKeeper(), 1L, u.getSubmissionDigest())));
+    assertThat(aggregate.getContributions())
+        .isSortedAccordingTo(Comparator.comparingLong(Contribution::getOffset))
+        .extracting(Contribution::getAgentId)
+        .containsExactlyInAnyOrderElementsOf(contributors.keySet());
+
+    double[] sum = new double[aggregate.getValueCount()];
+    long[] numbers = new long[sum.length];
+    for (Contribution contribution : aggregate.getContributions()) {
+      UpdateShard update =
+          updates.get(new LogPosition(Topic.UPDATES, partition, contribution.getOffset()));
+      Contributor contributor = contributors.get(contribution.getAgentId());
+      assertThat(update.getAgentId()).isEqualTo(contribution.getAgentId());
+      assertThat(update.getSubmission()).isEqualTo(contributor.getSubmissionDigest());
+      assertThat(update.getRound()).isEqualTo(round.getRound());
+      assertThat(update.getKind()).isEqualTo(aggregate.getKind());
+      assertThat(update.getShard()).isEqualTo(aggregate.getShard());
+      assertThat(submissions.get(update.getSubmission()).getShards())
+          .anyMatch(
+              shard ->
+                  shard.getKind() == update.getKind()
+                      && shard.getShard() == update.getShard()
+                      && shard.getSha256().equals(ContentDigest.ofBytes(update.getValues())));
+      if (run.isPrivate()) {
+        add(update, numbers);
+        continue;
+      }
+      float[] values = new float[update.getValueCount()];
+      LogTensors.encoding(update.getEncoding())
+          .decode(update.getValues(), values, 0, values.length);
+      double weight = delta ? contributor.getWeight() : 1;
+      if (delta && run.definition().getTraining().getClip()) {
+        weight *= round.getFactors().get(round.getContributors().indexOf(contributor));
+      }
+      for (int i = 0; i < sum.length; i++) {
+        sum[i] += weight * values[i];
+      }
+    }
+    float[] mean = run.isPrivate() ? unblinded(numbers, delta, round) : new float[sum.length];
+    for (int i = 0; i < sum.length && !run.isPrivate(); i++) {
+      mean[i] = (float) (sum[i] / (delta ? totalWeight : 1));
+    }
+    assertThat(aggregate.getValues())
+        .isEqualTo(LogTensors.encoding(aggregate.getEncoding()).encode(mean, 0, mean.length));
+    assertThat(aggregate.getTotalWeight()).isEqualTo(totalWeight);
+    assertThat(aggregate.getDigest()).isEqualTo(ContentDigest.of(aggregate));
+  }
+
+  private void add(UpdateShard update, long[] sum) {
+    boolean delta = update.getKind() == ShardKind.DELTA;
+    assertThat(update.getEncoding()).isEqualTo(run.encoding(update.getKind()));
+    ByteBuffer values = update.getValues().duplicate().order(ByteOrder.LITTLE_ENDIAN);
+    for (int i = 0; i < sum.length; i++) {
+      sum[i] += !delta ? values.getLong() : hasShorts() ? values.getShort() : values.getInt();
+    }
+    assertThat(values.hasRemaining()).isFalse();
+  }
+
+  private boolean hasShorts() {
+    return run.encoding(ShardKind.DELTA) == TensorEncoding.INT16;
+  }
+
+  /** Takes the sums modulo 2^16, 2^32 or 2^64. All are in range, unless a test spoils an update. */
+  private float[] unblinded(long[] numbers, boolean delta, RoundClosed round) {
+    double unit = delta ? round.getUnit() : Math.pow(2, -32);
+    int divisor = delta ? round.getContributors().size() : 1;
+    float[] result = new float[numbers.length];
+    long largest = 0;
+    for (int i = 0; i < result.length; i++) {
+      long number = !delta ? numbers[i] : hasShorts() ? (short) numbers[i] : (int) numbers[i];
+      largest = Math.max(largest, Math.abs(number));
+      result[i] = (float) (number * unit / divisor);
+    }
+    assertThat(largest).isLessThanOrEqualTo(1L << (!delta ? 62 : hasShorts() ? 14 : 30));
+    return result;
+  }
+
+  /** The weights in the log. Checks each tensor against its digest in the definition. */
+  private float[] weightsOfTheDefinition() {
+    List<CheckpointShard> shards =
+        log.models().stream().sorted(Comparator.comparing(CheckpointShard::getShard)).toList();
+    ByteBuffer all =
+        ByteBuffer.allocate(Float.BYTES * run.layout().size()).order(ByteOrder.LITTLE_ENDIAN);
+    shards.forEach(shard -> all.put(shard.getValues().duplicate()));
+    int from = 0;
+    for (TensorDefinition tensor : run.definition().getModel().getTensors()) {
+      int bytes = Float.BYTES * tensor.getShape().stream().reduce(1, (a, b) -> a * b);
+      assertThat(ContentDigest.ofBytes(all.slice(from, bytes))).isEqualTo(tensor.getSha256());
+      from += bytes;
+    }
+    assertThat(from).isEqualTo(all.capacity()).isEqualTo(all.position());
+    float[] parameters = new float[run.layout().size()];
+    all.flip().asFloatBuffer().get(parameters);
+    return parameters;
+  }
+
+  private void everyMaskAndCheckpointFollows() {
+    Map<Integer, MaskPublished> maskByRound =
+        log.masks().stream()
+            .collect(Collectors.toMap(MaskPublished::getEffectiveRound, published -> published));
+    assertThat(log.masks())
+        .extracting(MaskPublished::getVersion)
+        .containsExactlyElementsOf(IntStream.range(0, log.masks().size()).boxed().toList());
+    float[] parameters =
+        run.definition().getModel() == null ? run.initialParameters() : weightsOfTheDefinition();
+    MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    Mask mask =
+        run.definition().getStart() == null
+            ? policy.initialMask(run, parameters)
+            : LogTensors.fromLog(run.layout(), log.masks().getFirst().getLayers());
+    Decider decider = policy.begin(run);
+    assertThat(log.masks().getFirst().getLayers()).isEqualTo(LogTensors.toLog(mask));
+    isTheCheckpoint(run.firstRound(), parameters);
+    float[][] moments = new float[run.momentsPerParameter()][parameters.length];
+    float[] usual = new float[run.skipsLongSums() ? 1 : 0];
+    for (RoundClosed round : closed.values()) {
+      float[] before = parameters.clone();
+      float[] active = joined(round.getRound(), ShardKind.DELTA, mask.activeParameters());
+      boolean isStep = round.getRound() >= 0;
+      if (isStep && usual.length > 0 && isTooLong(round.getRound(), active, usual)) {
+        Arrays.fill(active, 0);
+      }
+      mask.scatterAdd(isStep ? step(active, mask, moments) : active, parameters);
+      int next = round.getRound() + 1;
+      if (run.newMaskAfter(round.getRound())) {
+        MaskPublished published = maskByRound.remove(next);
+        assertThat(published).isNotNull();
+        assertThat(published.getDigest()).isEqualTo(ContentDigest.of(published));
+        Mask decided =
+            round.getRound() == RunDefinition.INITIAL_PRUNING_ROUND
+                ? proposed(round)
+                : decider
+                    .decide(outcome(published, round, mask, before, active, parameters))
+                    .mask();
+        assertThat(published.getLayers()).isEqualTo(LogTensors.toLog(decided));
+        assertThat(published.getActiveParameters()).isEqualTo(decided.activeParameters());
+        if (run.definition().getPruning().getRegrow() == Regrow.ZERO) {
+          zeroRegrown(mask, decided, parameters);
+        }
+        mask = decided;
+        for (float[] moment : moments) {
+          mask.zeroPruned(moment);
+        }
+      }
+      isTheCheckpoint(next, next > 0 ? joined(parameters, moments, usual) : parameters);
+    }
+    assertThat(maskByRound.keySet()).containsExactly(run.firstRound());
+  }
+
+  /** The rule for long sums. Changes the usual length. */
+  private boolean isTooLong(int round, float[] mean, float[] usual) {
+    LocalTraining training = run.definition().getTraining();
+    boolean trustsFirst = training.getLongSums() == LongSums.SKIP_LATER;
+    double p = training.getLearningRate() * training.getLocalSteps();
+    double length =
+        Math.sqrt(
+            IntStream.range(0, mean.length)
+                .mapToDouble(i -> mean[i])
+                .reduce(0, (sum, v) -> sum + v * v));
+    double e = usual[0] > 0 ? Math.max(usual[0], 0.1 * p) : trustsFirst ? length : p;
+    double next = length > 5 * e ? 2 * e : Math.max(length, 0.8 * usual[0]);
+    usual[0] = (float) (!run.newMaskAfter(round) ? next : trustsFirst ? 0 : Math.max(next, p));
+    return length > 5 * e;
+  }
+
+  /** The server optimiser, one parameter after the other. Changes the moments. */
+  private float[] step(float[] mean, Mask mask, float[][] moments) {
+    double rate = run.definition().getTraining().getServerLearningRate();
+    float[] step = new float[mean.length];
+    BitSet statistics = new BitSet();
+    run.layout().tensors().stream()
+        .filter(tensor -> !tensor.role().learned())
+        .forEach(tensor -> statistics.set(tensor.offset(), tensor.end()));
+    int shardValues = run.definition().getShardValues();
+    boolean isVoid = false;
+    int next = 0;
+    for (int i : activeIndexes(mask)) {
+      if (next % shardValues == 0) {
+        int end = Math.min(next + shardValues, mean.length);
+        isVoid = IntStream.range(next, end).allMatch(v -> mean[v] == 0);
+      }
+      double delta = mean[next];
+      if (moments.length == 0) {
+        step[next] = (float) (rate * delta);
+      } else if (!isVoid && statistics.get(i)) {
+        step[next] = mean[next];
+      } else if (!isVoid && moments.length == 1) {
+        moments[0][i] = (float) (0.9 * moments[0][i] + delta);
+        step[next] = (float) (rate * moments[0][i]);
+      } else if (!isVoid) {
+        moments[0][i] = (float) (0.9 * moments[0][i] + 0.1 * delta);
+        moments[1][i] = (float) (0.99 * moments[1][i] + 0.01 * (delta * delta));
+        step[next] = (float) (rate * moments[0][i] / (Math.sqrt(moments[1][i]) + 0.001));
+      }
+      next++;
+    }
+    return step;
+  }
+
+  private int[] activeIndexes(Mask mask) {
+    float[] factors = mask.factors();
+    return IntStream.range(0, factors.length).filter(i -> factors[i] == 1).toArray();
+  }
+
+  private static float[] joined(float[] parameters, float[][] moments, float[] usual) {
+    float[] all =
+        Arrays.copyOf(parameters, parameters.length * (1 + moments.length) + usual.length);
+    System.arraycopy(usual, 0, all, all.length - usual.length, usual.length);
+    for (int m = 0; m < moments.length; m++) {
+      System.arraycopy(moments[m], 0, all, (m + 1) * parameters.length, parameters.length);
+    }
+    return all;
+  }
+
+  private RoundOutcome outcome(
+      MaskPublished published,
+      RoundClosed round,
+      Mask mask,
+      float[] before,
+      float[] active,
+      float[] parameters) {
+    float[] delta = new float[parameters.length];
+    mask.scatterAdd(active, delta);
+    float[] upload =
+        round.getImportance()
+            ? joined(round.getRound(), ShardKind.IMPORTANCE, run.layout().size())
+            : null;
+    List<ProbeLosses> probes =
+        round.getContributors().stream()
+            .map(c -> submissions.get(c.getSubmissionDigest()).getProbe())
+            .filter(Objects::nonNull)
+            .toList();
+    return new FoldedRound(round, mask, before, parameters, delta, upload, probes, null, null)
+        .outcome(run, run.cost(published));
+  }
+
+  private Mask proposed(RoundClosed round) {
+    List<LayerMask> proposed =
+        submissions.get(round.getContributors().getFirst().getSubmissionDigest()).getProposedMask();
+    return LogTensors.fromLog(run.layout(), proposed);
+  }
+
+  private void zeroRegrown(Mask before, Mask after, float[] parameters) {
+    for (int l = 0; l < run.layout().prunable().size(); l++) {
+      ParameterTensor weight = run.layout().prunable().get(l);
+      BitSet regrown = after.bits(l);
+      regrown.andNot(before.bits(l));
+      regrown.stream().forEach(i -> parameters[weight.offset() + i] = 0);
+    }
+  }
+
+  private float[] joined(int round, ShardKind kind, int length) {
+    float[] vector = new float[length];
+    int next = 0;
+    List<AggregateShard> blocks =
+        log.aggregates().stream()
+            .filter(a -> a.getRound() == round && a.getKind() == kind)
+            .sorted(Comparator.comparingInt(AggregateShard::getShard))
+            .toList();
+    for (AggregateShard block : blocks) {
+      LogTensors.encoding(block.getEncoding())
+          .decode(block.getValues(), vector, next, block.getValueCount());
+      next += block.getValueCount();
+    }
+    assertThat(next).isEqualTo(length);
+    return vector;
+  }
+
+  /** Compares the checkpoint before a round with the model, if there is one. */
+  private void isTheCheckpoint(int round, float[] values) {
+    List<CheckpointShard> shards =
+        log.checkpoints().stream().filter(c -> c.getRound() == round).toList();
+    for (CheckpointShard shard : shards) {
+      assertThat(shard.getDigest()).isEqualTo(ContentDigest.of(shard));
+      int from = run.shards().from(shard.getShard());
+      assertThat(shard.getValues())
+          .isEqualTo(Encoding.FLOAT32.encode(values, from, shard.getValueCount()));
+    }
+    if (!shards.isEmpty()) {
+      assertThat(shards.stream().mapToInt(CheckpointShard::getShard).distinct().toArray())
+          .hasSize(run.shards().count(values.length));
+    }
+  }
+}

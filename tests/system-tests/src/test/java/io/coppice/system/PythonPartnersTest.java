@@ -1,0 +1,507 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import io.coppice.consent.PartnerHome;
+import io.coppice.console.CommandRun;
+import io.coppice.learning.encoding.Encoding;
+import io.coppice.learning.onnx.WeightsFile;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayServer;
+import io.coppice.relay.RelayServer.Door;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.model.RunModels;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.view.MetricsSummary;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.AgentAbsent;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.UpdateShard;
+import io.coppice.schemas.WholeFile;
+import io.coppice.testing.JavaProcess;
+import io.coppice.testing.Repository;
+import io.coppice.testing.Tools;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Partners take part with PyTorch scripts of their own, through a relay. */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class PythonPartnersTest {
+
+  private static final Path PYTHON = Repository.file("python/.venv/bin/python");
+  private static final Path SCRIPTS = Path.of("src/test/resources/python").toAbsolutePath();
+  private static final Path TUMOURS = Repository.file("python/examples/tumours.py");
+  private static final Path COUNTING = SCRIPTS.resolve("counting.py");
+  private static final Path DIGITS = SCRIPTS.resolve("digits.py");
+  private static final Path DIGITS_NETWORK = SCRIPTS.resolve("digits.onnx");
+
+  /** The words, the consent and the trust in initial weights. */
+  private static final String ANSWERS = "y\ny\ny\n";
+
+  private final List<Process> scripts = new ArrayList<>();
+  @TempDir private Path directory;
+  private LocalCluster ring;
+  private Coalition coalition;
+  private RelayServer relay;
+  private TestProxy proxy;
+
+  @BeforeAll
+  static void needPackage() {
+    Tools.need(Files.isExecutable(PYTHON), "the Python package: run python/install");
+  }
+
+  @BeforeEach
+  void open(LocalCluster shared) throws IOException {
+    ring = shared;
+    try (ServerSocket socket = new ServerSocket(0)) {
+      coalition =
+          Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
+    }
+    Door door = Door.open(coalition, coalition.address().getPort());
+    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    proxy = new TestProxy(coalition.address().getPort(), "clinic:pass w\u00f6rd");
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    scripts.forEach(Process::destroyForcibly);
+    proxy.close();
+    relay.close();
+  }
+
+  /** Coppice has no layers for their network, so the operator evaluates it with a script, too. */
+  @Test
+  void clinicsTrainPrivatelyAlthoughScriptsAreKilled() throws Exception {
+    assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
+    for (int part = 1; part <= 2; part++) {
+      clinic(part, Map.of());
+    }
+    Process victim = clinic(3, Map.of("HELD_ROUND", "2"));
+    RunDefinition run =
+        define(
+            "tumours",
+            "operator/tumours.npz",
+            "rounds=5",
+            "encoding.bits=8",
+            "pruning.reconfigure-every=2");
+    Process evaluator = evaluate();
+    ring.await("a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
+    ring.await("round 0 is evaluated", () -> output("operator").contains("Round 1 of 5: "));
+    kill(victim);
+    kill(evaluator);
+    evaluate(); // from the newest checkpoint, so the run must not end before
+    ring.await("the evaluator is back", () -> output("operator").split("Testing the").length == 3);
+    clinic(3, Map.of());
+
+    RunLog log = finish(run);
+    assertThat(log.closed()).hasSize(5).allMatch(closed -> closed.getVoided() == 0);
+    assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
+    assertThat(log.masks().getLast().getDensity()).isLessThan(1);
+    RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
+    float[] pruned = model.parameters().clone();
+    model.mask().zeroPruned(pruned);
+    assertThat(WeightsFile.read(directory.resolve("clinic-3/trained.npz")).parameters())
+        .isEqualTo(pruned);
+
+    List<RoundEvaluated> figures = metrics(log, RoundEvaluated.class);
+    assertThat(figures).extracting(RoundEvaluated::getRound).containsExactly(-1, 0, 2, 4);
+    MetricsSummary verdict = new MetricsSummary(run, figures.getLast());
+    assertThat(verdict.score()).isGreaterThan(0.8);
+    assertThat(verdict.recall().orElseThrow()).matches("\\d+ % of 0, \\d+ % of 1");
+  }
+
+  @Test
+  void noiseProtectsTheRecordsOfScripts() throws Exception {
+    assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
+    for (int part = 1; part <= 3; part++) {
+      Path home = Files.createDirectories(directory.resolve("clinic-" + part + "/clinic-" + part));
+      Files.createSymbolicLink(home.resolveSibling("data"), Repository.file("data"));
+      Files.writeString(home.resolve("max-epsilon"), "8\n");
+      clinic(part, Map.of());
+    }
+    RunDefinition run = define("noisy", "operator/tumours.npz", "rounds=3", "privacy.epsilon=8");
+
+    RunLog log = finish(run);
+
+    // Three keepers' noise in a mean of three updates. Most values have little else.
+    double expected = 0.1 / Math.sqrt(GaussianAccountant.muSquaredPerRound(run) * 3);
+    float[] means = new float[run.layout().size()];
+    Encoding.FLOAT32.decode(log.aggregates().getLast().getValues(), means, 0, means.length);
+    assertThat(IntStream.range(0, means.length).filter(i -> Math.abs(means[i]) < expected).count())
+        .isBetween(means.length * 30L / 100, means.length * 75L / 100);
+    assertThat(output("clinic-1")).contains("at most 80 % of the time");
+    assertThat(directory.resolve("clinic-1/clinic-1/budget.txt")).content().contains("noisy ");
+  }
+
+  private void kill(Process script) throws InterruptedException {
+    script.destroyForcibly().waitFor();
+    scripts.remove(script);
+  }
+
+  private Process evaluate() throws IOException {
+    return start("operator", TUMOURS, Map.of(), coalition.directory().toString(), "4");
+  }
+
+  private static <T> List<T> metrics(RunLog log, Class<T> type) {
+    log.readOn();
+    return log.records(Topic.METRICS).stream()
+        .map(record -> ((MetricEntry) record.value()).getEvent())
+        .filter(type::isInstance)
+        .map(type::cast)
+        .toList();
+  }
+
+  private Process clinic(int part, Map<String, String> environment) throws IOException {
+    String name = "clinic-" + part;
+    return start(name, TUMOURS, environment, invitation(name), String.valueOf(part));
+  }
+
+  private String invitation(String name) throws IOException {
+    Path invitation = directory.resolve(name + ".invitation");
+    if (!Files.exists(invitation)) {
+      coalition.invite(name).write(invitation);
+    }
+    return invitation.toString();
+  }
+
+  @Test
+  void scriptReliesOnOtherKeepersOnlyAfterAYes() throws Exception {
+    assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
+    count(Map.of(), "a", "b");
+    count(Map.of("ANSWERS", ANSWERS + "n\n"), "c");
+    RunDefinition run = counting("relying", 2, "rounds=2", "privacy.keepers=[a, b]");
+    awaitAbsence(run, "c-agent", AbsenceReason.DECLINED);
+    kill(scripts.getLast());
+
+    count(Map.of("ANSWERS", "y\n"), "c");
+
+    finish(run);
+    assertThat(output("c")).contains("Its keepers are a, b.").endsWith("counted to 2\n");
+    assertThat(directory.resolve("c/c/keeper")).doesNotExist();
+  }
+
+  @Test
+  void runsAndPartnersComeAndGo() throws Exception {
+    assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
+    count(Map.of("HELD_ROUND", "0"), "a", "b", "c");
+    RunDefinition old = counting("old", 2, "rounds=9");
+    ring.await(old, "a round is open", log -> log.open().isPresent());
+    stoppedRunAndInvitationBlockNothing(old);
+    keeperStaysWithoutItsAgent();
+    runOfFormerPartnerBlocksNothing(old);
+  }
+
+  private void stoppedRunAndInvitationBlockNothing(RunDefinition old) throws Exception {
+    RunDefinition second = counting("second", 2, "rounds=2");
+    counting("unfit", 3);
+    ring.kafka().command(old.id(), RunAction.STOP, "", "");
+    invitation("d");
+    killAll();
+    count(Map.of("ANSWERS", ""), "a", "b", "c");
+    finish(second);
+    assertThat(output("a"))
+        .contains("cannot take part in run unfit", "Run old is not finished")
+        .endsWith("counted to 2\n");
+    ring.kafka().command("unfit", RunAction.FINISH, "", "");
+  }
+
+  /** The network of d does not fit. A sum without d is another set than that of the run. */
+  private void keeperStaysWithoutItsAgent() throws Exception {
+    count(Map.of("ANSWERS", "y\n"), "a", "b", "c");
+    Process keeper = start("d", COUNTING, Map.of(), invitation("d"), "3");
+    RunDefinition run =
+        counting(
+            "three-of-four",
+            2,
+            "rounds=1",
+            "privacy.quorum=3",
+            "agents.expected=3",
+            "agents.quorum=3");
+    awaitAbsence(run, "d", AbsenceReason.UNANSWERED);
+    assertThat(ring.log(run).closed()).isEmpty();
+    // As if 'coppice join' had answered in another terminal.
+    WholeFile.writeSecret(
+        directory.resolve("d/d/sets.txt"), Files.readAllBytes(directory.resolve("a/a/sets.txt")));
+    ring.await(run, "the run is complete", RunLog::isComplete);
+    kill(keeper);
+    finish(run);
+    assertThat(output("d")).contains("only as a keeper").doesNotContain("run old", "counted");
+  }
+
+  private void runOfFormerPartnerBlocksNothing(RunDefinition old) throws Exception {
+    Files.delete(directory.resolve("b/b/keeper/old.keys"));
+    count(Map.of("ANSWERS", ""), "b");
+    awaitAbsence(old, "b", AbsenceReason.KEYS);
+    killAll();
+    coalition.partners().withdraw("c");
+    ring.kafka().command(old.id(), RunAction.RESUME, "", "");
+    RunDefinition brief = counting("brief", 2, "rounds=1");
+    RunDefinition longer = counting("longer", 2, "rounds=3");
+    RunDefinition mistake = counting("mistake", 2, "rounds=1");
+    ring.kafka().command(mistake.id(), RunAction.STOP, "", "");
+    count(Map.of("ANSWERS", "n\n"), "a");
+    count(Map.of("ANSWERS", "y\n"), "b", "d");
+    awaitAbsence(old, "b-agent", AbsenceReason.RETIRED);
+    awaitAbsence(brief, "a-agent", AbsenceReason.DECLINED);
+    assertThat(ring.log(brief).joins()).noneMatch(joined -> joined.getAgentId().startsWith("a"));
+    ring.await(
+        "b and d have agreed",
+        () -> Stream.of("b", "d").allMatch(name -> output(name).contains("part in run mistake")));
+    ring.kafka().command(mistake.id(), RunAction.FINISH, "", "");
+    ring.await("d expects no model", () -> output("d").contains("so it has no model"));
+    killAll();
+    count(Map.of("ANSWERS", "y\n"), "a", "b");
+    start("d", COUNTING, Map.of(), invitation("d"), "2", "longer");
+    finish(brief);
+    finish(longer);
+    assertThat(output("a")).containsPattern("(brief.\ncounted to 1|longer.\ncounted to 3)\n$");
+    assertThat(output("d")).endsWith("counted to 3\n");
+    assertThat(output("a")).containsOnlyOnce("Run second is finished");
+    assertThat(directory.resolve("d/d/keeper")).isEmptyDirectory();
+    ring.kafka().command(old.id(), RunAction.FINISH, "", "");
+  }
+
+  private void count(Map<String, String> environment, String... partners) throws IOException {
+    for (String name : partners) {
+      start(name, COUNTING, environment, invitation(name), "2");
+    }
+  }
+
+  private RunDefinition counting(String id, int weights, String... settings) throws Exception {
+    Stream<String> all = Stream.concat(Stream.of("pruning.policy=none"), Stream.of(settings));
+    return define(id, "operator/" + weights + ".npz", all.toArray(String[]::new));
+  }
+
+  private void awaitAbsence(RunDefinition run, String who, AbsenceReason why) {
+    ring.await(
+        run,
+        who + " says " + why,
+        log ->
+            metrics(log, AgentAbsent.class).stream()
+                .anyMatch(absent -> absent.getAgentId().equals(who) && absent.getReason() == why));
+  }
+
+  private void killAll() throws InterruptedException {
+    for (Process script : List.copyOf(scripts)) {
+      kill(script);
+    }
+  }
+
+  @Test
+  void pythonAndJavaBelongToOneCoalition() throws Exception {
+    invitation("east");
+    digits("north", 1);
+    digits("west", 2);
+    PartnerHome home = new PartnerHome("east", Files.createDirectory(directory.resolve("east")));
+    Invitation invited = Invitation.read(Path.of(invitation("east")));
+    home.connect(invited, home.member(invited, Optional.empty()));
+    RunDefinition run =
+        define(
+            "mixed",
+            DIGITS_NETWORK.toString(),
+            "rounds=3",
+            "pruning.reconfigure-every=2",
+            "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
+    // Java must understand the answers that Python has written.
+    ring.await("north has answered", () -> output("north").contains("takes part"));
+    for (String file : List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK)) {
+      Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
+    }
+    List<String> join =
+        List.of(
+            "join",
+            invitation("east"),
+            "--dir=" + home.directory(),
+            "--data=" + Repository.file("data/mnist"));
+    try (JavaProcess _ = Programs.coppice(directory, join).start()) {
+      RunLog log = finish(run);
+      assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
+      assertThat(log.closed()).allMatch(closed -> closed.getVoided() == 0);
+    }
+  }
+
+  private void digits(String partner, int tenth) throws IOException {
+    start(partner, DIGITS, Map.of(), invitation(partner), String.valueOf(tenth));
+  }
+
+  @Test
+  void pythonAndJavaComputeTheSameUpdates() throws Exception {
+    String way = "http://clinic:pass%20w%C3%B6rd@localhost:" + proxy.port();
+    start("north", DIGITS, Map.of("https_proxy", way, "no_proxy", ""), invitation("north"), "1");
+    RunDefinition run =
+        define(
+            "same",
+            DIGITS_NETWORK.toString(),
+            "privacy=false",
+            "agents.expected=2",
+            "agents.quorum=2",
+            "agents.deadline=1h",
+            "rounds=5",
+            "training.batch=60", // all samples, in any order
+            "training.learning-rate=0.1",
+            "training.server-optimiser=adam",
+            "pruning.reconfigure-every=2",
+            "encoding=float32",
+            "data.shares=[0.3, 0.1, 0.1, 0.1, 0.1, 0.1, 0.05, 0.05, 0.05, 0.05]",
+            "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
+    ring.startAgent(run, "java-1");
+    RunLog log = finish(run);
+    assertThat(proxy.tunnels()).as("connections, each for many requests").isBetween(1, 15);
+    assertThat(log.closed().getLast().getMaskVersion()).as("mask of the last round").isPositive();
+    for (int round = 0; round < 5; round++) {
+      assertThat(update(log, "north-agent", round, ShardKind.DELTA))
+          .as("round %d", round)
+          .containsExactly(update(log, "java-1", round, ShardKind.DELTA), within(1e-5f));
+    }
+    int decision =
+        log.closed().stream()
+            .filter(RoundClosed::getImportance)
+            .findFirst()
+            .orElseThrow()
+            .getRound();
+    float[] importance = update(log, "java-1", decision, ShardKind.IMPORTANCE);
+    assertThat(update(log, "north-agent", decision, ShardKind.IMPORTANCE))
+        .containsExactly(importance, within(1e-4f * largest(importance)));
+  }
+
+  private static float largest(float[] values) {
+    float largest = 0;
+    for (float value : values) {
+      largest = Math.max(largest, value);
+    }
+    return largest;
+  }
+
+  /** A vector of an agent's update. */
+  private static float[] update(RunLog log, String agent, int round, ShardKind kind) {
+    List<UpdateShard> shards =
+        log.updates().stream()
+            .filter(shard -> shard.getAgentId().equals(agent) && shard.getRound() == round)
+            .filter(shard -> shard.getKind() == kind)
+            .sorted(Comparator.comparing(UpdateShard::getShard))
+            .toList();
+    float[] values = new float[shards.stream().mapToInt(UpdateShard::getValueCount).sum()];
+    int next = 0;
+    for (UpdateShard shard : shards) {
+      LogTensors.encoding(shard.getEncoding())
+          .decode(shard.getValues(), values, next, shard.getValueCount());
+      next += shard.getValueCount();
+    }
+    return values;
+  }
+
+  /** Defines a run as an operator would, when all partners have joined. */
+  private RunDefinition define(String id, String model, String... settings) throws Exception {
+    ring.await(
+        "all partners have joined",
+        () -> coalition.partners().all().stream().allMatch(partner -> partner.agent().isPresent()));
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                "run",
+                "start",
+                "--run=" + id,
+                "--model=" + directory.resolve(model),
+                "--coalition=" + coalition.directory(),
+                "--bootstrap=" + ring.cluster().bootstrapServers(),
+                "--registry=" + ring.cluster().registryUrl(),
+                "--set=pruning.initial=false",
+                "--set=evaluation.every=2"));
+    List.of(settings).forEach(setting -> command.add("--set=" + setting));
+    CommandRun operator = CommandRun.of(command.toArray(String[]::new));
+    assertThat(operator.exitCode()).as(operator.err()).isZero();
+    return ring.kafka().find(Optional.of(id)).orElseThrow();
+  }
+
+  /** Verifies the run from its log, and waits until all scripts have ended. */
+  private RunLog finish(RunDefinition run) throws Exception {
+    try {
+      RunLog log = ring.finish(run);
+      for (Process script : scripts) {
+        assertThat(script.waitFor(1, TimeUnit.MINUTES)).as("the script ends").isTrue();
+        assertThat(script.exitValue()).isZero();
+      }
+      return log;
+    } catch (AssertionError e) {
+      throw new AssertionError(outputs(), e);
+    }
+  }
+
+  /** Starts a script with the answers of a person. Its directory looks like that of a user. */
+  private Process start(
+      String name, Path script, Map<String, String> environment, String... arguments)
+      throws IOException {
+    List<String> command = new ArrayList<>();
+    command.addAll(
+        List.of(PYTHON.toString(), SCRIPTS.resolve("leashed.py").toString(), script.toString()));
+    command.addAll(List.of(arguments));
+    Path home = directory.resolve(name);
+    if (!Files.exists(home)) {
+      Files.createSymbolicLink(
+          Files.createDirectory(home).resolve("data"), Repository.file("data"));
+    }
+    ProcessBuilder builder =
+        new ProcessBuilder(command)
+            .directory(home.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(
+                ProcessBuilder.Redirect.appendTo(directory.resolve(name + ".log").toFile()));
+    builder.environment().putAll(environment);
+    Process process = builder.start();
+    try (OutputStream answers = process.getOutputStream()) {
+      answers.write(environment.getOrDefault("ANSWERS", ANSWERS).getBytes(StandardCharsets.UTF_8));
+    }
+    scripts.add(process);
+    return process;
+  }
+
+  /** What all scripts have printed. */
+  private String outputs() throws IOException {
+    try (Stream<Path> files = Files.list(directory)) {
+      return files
+          .map(file -> file.getFileName().toString())
+          .filter(name -> name.endsWith(".log"))
+          .map(name -> name + ":\n" + output(name.replace(".log", "")))
+          .collect(Collectors.joining("\n"));
+    }
+  }
+
+  private String output(String name) {
+    try {
+      return Files.readString(directory.resolve(name + ".log"));
+    } catch (IOException e) {
+      throw new AssertionError(e);
+    }
+  }
+}

@@ -1,0 +1,167 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayServer;
+import io.coppice.relay.RelayServer.Door;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.privacy.Voucher;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.relay.Membership;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.keys.KeyFile;
+import io.coppice.testing.Definitions;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Partners who have no way to the brokers but a relay, behind a proxy with a password. {@link
+ * TwelveMonthsTest} has their mishaps.
+ */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class RelayedRunTest {
+
+  private static final String PASSWORD = "clinic:secret";
+  private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
+  private static final Participation EVERYBODY =
+      new Participation(3, 3, Definitions.NO_DEADLINE, null);
+
+  private final io.coppice.testing.Partners partners =
+      new io.coppice.testing.Partners("east", "north", "west");
+
+  @TempDir private Path directory;
+  private LocalCluster ring;
+  private Coalition coalition;
+  private RelayServer relay;
+  private TestProxy proxy;
+
+  @BeforeEach
+  void open(LocalCluster shared) throws Exception {
+    ring = shared;
+    coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + freePort());
+    Door door = Door.open(coalition, coalition.address().getPort());
+    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    proxy = new TestProxy(coalition.address().getPort(), PASSWORD);
+  }
+
+  private static int freePort() throws IOException {
+    try (ServerSocket socket = new ServerSocket(0)) {
+      return socket.getLocalPort();
+    }
+  }
+
+  @AfterEach
+  void close() throws Exception {
+    ring.tidyUp();
+    relay.close();
+    proxy.close();
+  }
+
+  /** A partner's way to the log. */
+  private Log join(String partner) throws IOException {
+    Invitation invitation = coalition.invite(partner);
+    Path keyFile = directory.resolve(partner + ".pem");
+    KeyPair key = KeyFile.create(keyFile);
+    Membership member =
+        new Membership(
+            invitation.address(),
+            partner,
+            keyFile,
+            invitation.certificate(),
+            Optional.of("http://" + PASSWORD + "@localhost:" + proxy.port()));
+    invitation.redeem(member, Voucher.agentOf(partner, key));
+    return Log.of(member.cluster());
+  }
+
+  /** Agents and keepers have no other way from now on. */
+  private void useRelay() throws IOException {
+    Map<String, Log> ways = new HashMap<>();
+    for (int p = 0; p < AGENTS.length; p++) {
+      Log way = join(partners.names().get(p));
+      ways.put(partners.names().get(p), way);
+      ways.put(AGENTS[p], way);
+    }
+    ring.setWays(ways::get);
+  }
+
+  private RunDefinition start(TrainingRun.Builder draft, Path memory) throws InterruptedException {
+    draft.setTraining(Definitions.training(5, 20, 0.1, 0.99)); // as by default
+    RunDefinition run = ring.define(ring.makePrivate(draft, partners, AGENTS));
+    ring.startKeepers(partners, memory);
+    for (String agent : AGENTS) {
+      ring.startAgent(run, agent);
+    }
+    return run;
+  }
+
+  @Test
+  void slowAgentDropsItsLateUpdateAndIsAskedAgain() throws Exception {
+    Log way = join("agent-1");
+    ring.setWays(name -> name.equals("agent-1") ? way : ring.kafka());
+    proxy.holdUploadsAfter(100_000);
+    RunDefinition run =
+        ring.define(TestRuns.small("late-upload", 3, new Participation(2, 2, 1000L, null)).build());
+    ring.startAgent(run, "agent-0");
+    ring.startAgent(run, "agent-1");
+    ring.await("the upload has begun", proxy::hasHeld);
+    ring.await(run, "one update is there", log -> log.hasSubmitted("agent-0", 0));
+    ring.stopAgent("agent-0"); // so later rounds need agent-1
+    ring.startAgent(run, "agent-2"); // completes the quorum
+
+    ring.await(run, "the round closes", log -> log.hasClosed(0));
+    way.state(run); // the relay has seen that, too
+    proxy.holdUploadsAfter(Long.MAX_VALUE);
+    RunLog log = ring.finish(run);
+    assertThat(log.hasSubmitted("agent-1", 0)).isFalse();
+    assertThat(log.roundsOf("agent-1")).contains(2);
+  }
+
+  /** A measurement for docs/performance.md. Other programs disturb it, so it proves nothing. */
+  @Test
+  @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
+  void howLongRoundsTake(@TempDir Path memory) throws Exception {
+    double direct = secondsPerRound("direct", memory.resolve("direct"));
+    ring.stopKeepers();
+    useRelay();
+    double relayed = secondsPerRound("through-relay", memory.resolve("relay"));
+    System.out.printf(
+        "A private round: %.3f s directly, %.3f s through a relay%n", direct, relayed);
+  }
+
+  /** The median, without the first rounds. */
+  private double secondsPerRound(String id, Path memory) throws Exception {
+    List<RoundClosed> closed =
+        ring.finish(start(TestRuns.prunefl(id, 60, EVERYBODY), memory)).closed();
+    return IntStream.range(10, closed.size())
+            .mapToLong(
+                r ->
+                    Duration.between(closed.get(r - 1).getClosedAt(), closed.get(r).getClosedAt())
+                        .toMillis())
+            .sorted()
+            .skip((closed.size() - 10) / 2)
+            .findFirst()
+            .orElseThrow()
+        / 1e3;
+  }
+}

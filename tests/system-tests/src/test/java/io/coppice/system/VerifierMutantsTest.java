@@ -1,0 +1,272 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
+
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.UnusableCheckpointException;
+import io.coppice.audit.Verification;
+import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.LogRecord;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.Participation;
+import io.coppice.schemas.RecordMutator;
+import io.coppice.schemas.RecordMutator.Mutant;
+import io.coppice.schemas.RecordMutator.Raw;
+import io.coppice.schemas.RecordSerde;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Definitions;
+import io.coppice.testing.Fuzzing;
+import io.coppice.testing.Partners;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Random;
+import java.util.Set;
+import org.apache.avro.specific.SpecificRecord;
+import org.apache.kafka.common.errors.SerializationException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Replaces single records of a real run by mutants, while the run's seal is known. The verifier
+ * never fails, and reports every mutant that could have an effect.
+ */
+@Tag("slow")
+@ExtendWith(SharedCluster.class)
+class VerifierMutantsTest {
+
+  private static final int MUTANTS = 1_000 * Fuzzing.SCALE;
+  private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
+
+  /** Topics that the trained model does not depend on. */
+  private static final Set<Topic> NO_EVIDENCE = Set.of(Topic.AGENTS, Topic.METRICS, Topic.REJECTS);
+
+  private final Map<Topic, List<LogRecord>> records = new EnumMap<>(Topic.class);
+  private final Map<String, KeyPair> keys = new HashMap<>();
+  private final List<String> missed = new ArrayList<>();
+  private LocalCluster ring;
+  private RunDefinition run;
+  private MemoryEvidence original;
+  private RunVerifier.Options sealed;
+  private RunVerifier.Options fromCheckpoint;
+
+  @BeforeEach
+  void open(LocalCluster shared) {
+    ring = shared;
+  }
+
+  @AfterEach
+  void tidyUp() throws InterruptedException {
+    ring.tidyUp();
+  }
+
+  @Test
+  void reportsEveryHarmfulMutantOfAnOpenRun() throws Exception {
+    train(draft("open").build());
+    assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
+  }
+
+  @Test
+  void reportsEveryHarmfulMutantOfAPrivateRun(@TempDir Path memory) throws Exception {
+    Partners partners = new Partners("east", "north", "west");
+    partners.names().forEach(name -> keys.put(name, partners.key(name)));
+    ring.startKeepers(partners, memory);
+    train(ring.makePrivate(draft("private"), partners, AGENTS));
+    assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
+  }
+
+  private static TrainingRun.Builder draft(String id) {
+    return TestRuns.tiny(id, 4, new Participation(3, 3, Definitions.NO_DEADLINE, null));
+  }
+
+  private void train(TrainingRun definition) throws Exception {
+    run = ring.define(definition);
+    for (String agent : AGENTS) {
+      keys.put(agent, ring.keys(agent));
+      ring.startAgent(run, agent);
+    }
+    ring.finish(run);
+    original = ring.evidence(run);
+    for (Topic topic : Topic.values()) {
+      if (!topic.isInternal() && !original.all(topic).isEmpty()) {
+        records.put(topic, original.all(topic));
+      }
+    }
+    sealed =
+        new RunVerifier.Options(
+            OptionalInt.empty(), OptionalInt.empty(), Optional.of(original.verify().head()), 1);
+    assertThat(original.verify(sealed).violation()).isEmpty();
+    fromCheckpoint =
+        new RunVerifier.Options(OptionalInt.empty(), OptionalInt.of(3), Optional.empty(), 1);
+    assertThat(original.verify(fromCheckpoint).recomputedFrom()).isPositive();
+  }
+
+  /** Not in parallel: mutants share the records, and Avro moves a buffer while it copies it. */
+  private int reportedMutants() {
+    LogSerdes serdes = ring.serdes();
+    Random random = new Random(Fuzzing.SEED);
+    RecordMutator mutator =
+        new RecordMutator(
+            serdes,
+            TestCluster.SHARD_PARTITIONS,
+            List.of(run.id(), "agent-0", "other"),
+            keys,
+            Fuzzing.SEED);
+    List<Topic> topics = List.copyOf(records.keySet());
+    int reported = 0;
+    for (int i = 0; i < MUTANTS; i++) {
+      List<LogRecord> of = records.get(topics.get(random.nextInt(topics.size())));
+      LogRecord record = of.get(random.nextInt(of.size()));
+      Raw raw = raw(serdes, record);
+      Mutant mutant = mutator.mutate(raw);
+      if (i % 10 == 0) {
+        neverFailsFromACheckpoint(record, mutant);
+      }
+      if (isReported(record, raw, mutant)) {
+        reported++;
+      }
+    }
+    assertThat(missed).as("harmful mutants that verify").isEmpty();
+    return reported;
+  }
+
+  private boolean isReported(LogRecord record, Raw raw, Mutant mutant) {
+    String what = record.position() + " " + mutant.kind() + " " + mutant.change();
+    MemoryEvidence log = original.copy();
+    LogRecord inserted = decode(record, mutant.raw());
+    replace(log, record, inserted);
+    Verification verification;
+    try {
+      if (log.find(Optional.of(run.id())).isEmpty()) {
+        return true; // the run no longer exists
+      }
+      verification = log.verify(sealed);
+    } catch (InterruptedException | RuntimeException | Error e) {
+      return fail(what, e);
+    }
+    if (verification.violation().isPresent()) {
+      return true;
+    }
+    boolean harmless =
+        mutant.raw().isIdenticalTo(raw)
+            || NO_EVIDENCE.contains(record.topic())
+            || sameContent(record, inserted)
+            || isSameDefinitionElsewhere(record, inserted)
+            || isMissingCheckpoint(inserted)
+            || hasOnlyOtherPositions(record, inserted);
+    if (!harmless) {
+      missed.add(what);
+    }
+    return false;
+  }
+
+  private void neverFailsFromACheckpoint(LogRecord record, Mutant mutant) {
+    MemoryEvidence log = original.copy();
+    replace(log, record, decode(record, mutant.raw()));
+    try {
+      if (log.find(Optional.of(run.id())).isPresent()) {
+        assertThat(log.verify(fromCheckpoint)).isNotNull();
+      }
+    } catch (UnusableCheckpointException e) {
+      assertThat(record.topic()).isEqualTo(Topic.CHECKPOINTS);
+    } catch (InterruptedException | RuntimeException e) {
+      fail(record.position() + " " + mutant.kind() + " " + mutant.change(), e);
+    }
+  }
+
+  /**
+   * A mutant with changed bytes or another place may still be the same record of the same run and
+   * partition.
+   */
+  private boolean sameContent(LogRecord record, LogRecord inserted) {
+    return inserted.partition() == record.partition()
+        && LogKeys.isOfRun(inserted.key(), run.id())
+        && record.value().equals(inserted.value());
+  }
+
+  /** Readers look for definitions in all partitions. */
+  private static boolean isSameDefinitionElsewhere(LogRecord record, LogRecord inserted) {
+    return record.topic() == Topic.RUNS && record.value().equals(inserted.value());
+  }
+
+  /** Checkpoints are compacted, so a missing one is no violation. */
+  private boolean isMissingCheckpoint(LogRecord inserted) {
+    return inserted.topic() == Topic.CHECKPOINTS && !isInRun(inserted);
+  }
+
+  /** A position in the aggregates may be too early. After the last round, it may be anything. */
+  private static boolean hasOnlyOtherPositions(LogRecord record, LogRecord inserted) {
+    return record.value() instanceof CheckpointShard before
+        && inserted.value() instanceof CheckpointShard after
+        && inserted.partition() == record.partition()
+        && after.getDigest().equals(ContentDigest.of(after))
+        && before.equals(
+            CheckpointShard.newBuilder(after)
+                .setAggregatePositions(before.getAggregatePositions())
+                .setDigest(before.getDigest())
+                .build());
+  }
+
+  private boolean isInRun(LogRecord record) {
+    return LogKeys.isOfRun(record.key(), run.id())
+        && record.partition() < original.partitions(record.topic());
+  }
+
+  private Raw raw(LogSerdes serdes, LogRecord record) {
+    return new Raw(
+        record.topic(),
+        record.partition(),
+        record.key().getBytes(StandardCharsets.UTF_8),
+        serialize(serdes, record));
+  }
+
+  @SuppressWarnings("unchecked")
+  private byte[] serialize(LogSerdes serdes, LogRecord record) {
+    return ((RecordSerde<SpecificRecord>) serdes.of(record.topic()))
+        .serialize(ring.cluster().name(record.topic()), record.value());
+  }
+
+  private LogRecord decode(LogRecord place, Raw raw) {
+    SpecificRecord value = null;
+    String fault = null;
+    try {
+      value = ring.serdes().of(place.topic()).deserialize(place.topic().suffix(), raw.value());
+    } catch (SerializationException e) {
+      fault = e.getMessage();
+    }
+    return new LogRecord(
+        place.topic(),
+        raw.partition(),
+        place.offset(),
+        place.timestamp(),
+        raw.key() == null ? null : new String(raw.key(), StandardCharsets.UTF_8),
+        value,
+        fault,
+        raw.value() == null ? 0 : raw.value().length,
+        null);
+  }
+
+  private void replace(MemoryEvidence log, LogRecord record, LogRecord inserted) {
+    log.remove(record);
+    if (isInRun(inserted)) {
+      log.put(inserted);
+    }
+  }
+}
