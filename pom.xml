@@ -38,6 +38,7 @@
     <module>page</module>
     <module>keeper</module>
     <module>partner</module>
+    <module>host</module>
     <module>cli/experiments</module>
     <module>tests/benchmarks</module>
     <module>cli/console</module>
@@ -170,6 +171,11 @@
       <dependency>
         <groupId>io.coppice</groupId>
         <artifactId>coppice-partner</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-host</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -11,24 +11,12 @@
   </parent>
   <artifactId>coppice-experiments</artifactId>
   <name>Coppice: experiments</name>
-  <description>The ring in one process: demo and comparison.</description>
+  <description>A host and its agents in one process: demo and comparison.</description>
 
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-audit</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-aggregator-streams</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-pruning-service</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-relay</artifactId>
+      <artifactId>coppice-host</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
@@ -37,14 +25,6 @@
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-partner</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-embedded</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-page</artifactId>
     </dependency>
     <dependency>
       <groupId>net.jqwik</groupId>

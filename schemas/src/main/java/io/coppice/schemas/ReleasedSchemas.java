@@ -1,5 +1,6 @@
 package io.coppice.schemas;
 
+import java.nio.ByteBuffer;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.avro.Schema;
@@ -9,13 +10,27 @@ import org.apache.avro.Schema;
  * without a registry of its own. A changed schema becomes a new line of the file;
  * ReleasedSchemasTest checks that.
  *
- * <p>The ids are high, because logs may also have ids from 1, which a registry has given.
+ * <p>Missing ids belonged to development versions, and must not be used again.
  */
 public final class ReleasedSchemas {
 
   static final String FILE = "released-schemas.txt";
 
+  /** The id of the oldest supported schema of {@link TrainingRun}. */
+  private static final int FIRST_RUN_ID = 1_000_027;
+
   private ReleasedSchemas() {}
+
+  /**
+   * Whether a serialised run, which may be null, has the id of a schema that is no longer
+   * supported.
+   */
+  public static boolean isRetiredRun(ByteBuffer value) {
+    return value != null
+        && value.remaining() > Integer.BYTES
+        && value.get(0) == 0
+        && value.getInt(1) < FIRST_RUN_ID;
+  }
 
   /** The schemas by id. */
   public static SortedMap<Integer, Schema> byId() {

@@ -1,7 +1,7 @@
 package io.coppice.console;
 
-import io.coppice.console.common.CoalitionDefaults;
 import io.coppice.console.common.Subcommand;
+import io.coppice.host.CoalitionDefaults;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.relay.Invitation;

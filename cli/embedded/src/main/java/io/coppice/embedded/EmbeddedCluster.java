@@ -1,12 +1,18 @@
 package io.coppice.embedded;
 
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.ReleasedSchemas;
+import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.utils.Utils;
 
 /**
@@ -54,6 +60,7 @@ public final class EmbeddedCluster implements AutoCloseable {
    */
   public static EmbeddedCluster start(
       Path directory, int brokerPort, int registryPort, TopicCatalogue.Sizing sizing) {
+    checkVersion(directory);
     EmbeddedCluster cluster =
         new EmbeddedCluster(EmbeddedBroker.start(directory.resolve("broker"), brokerPort));
     try {
@@ -81,6 +88,33 @@ public final class EmbeddedCluster implements AutoCloseable {
     } catch (IOException e) {
       throw new EmbeddedClusterException(
           e, "No temporary directory can be made for the cluster: " + e.getMessage());
+    }
+  }
+
+  /**
+   * Checks that this version can read the log in a directory, if there is one. It changes no file.
+   *
+   * @throws EmbeddedClusterException if the first run has a schema that is no longer supported
+   */
+  public static void checkVersion(Path directory) {
+    String runs = Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX);
+    Path segment = directory.resolve("broker", runs + "-0", "00000000000000000000.log");
+    if (!Files.exists(segment)) {
+      return;
+    }
+    try {
+      RecordBatch first =
+          MemoryRecords.readableRecords(ByteBuffer.wrap(Files.readAllBytes(segment))).firstBatch();
+      if (first != null
+          && first.isValid()
+          && ReleasedSchemas.isRetiredRun(first.iterator().next().value())) {
+        throw new EmbeddedClusterException(
+            "%s is from a development version before commit b26cec5a, whose logs this version"
+                + " cannot read: open it with that version, or choose another directory.",
+            directory);
+      }
+    } catch (IOException | KafkaException e) {
+      // The broker repairs the file, or says what is wrong with it.
     }
   }
 

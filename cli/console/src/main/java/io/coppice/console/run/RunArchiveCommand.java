@@ -1,48 +1,19 @@
 package io.coppice.console.run;
 
-import io.coppice.audit.RunVerifier;
-import io.coppice.audit.Verification;
-import io.coppice.audit.bundle.BundleEvidence;
-import io.coppice.audit.bundle.BundleManifest;
-import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
+import io.coppice.host.RunArchiver;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
-import io.coppice.run.draft.Continuation;
-import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
-import io.coppice.run.log.LogReader;
-import io.coppice.run.log.RecordSource;
-import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
-import io.coppice.run.user.UserError;
-import io.coppice.run.view.RunView;
-import io.coppice.schemas.RunArchived;
-import io.coppice.schemas.Topic;
-import io.coppice.schemas.WholeFile;
 import io.coppice.service.ClusterOptions;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.stream.Collectors;
-import org.apache.kafka.clients.admin.RecordsToDelete;
-import org.apache.kafka.common.TopicPartition;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * {@code coppice run archive}. Kafka deletes only the start of a partition, and runs share
- * partitions. So a record goes when its run and the runs of all records before it are archived.
- */
+/** {@code coppice run archive}. */
 @Command(name = "archive", mixinStandardHelpOptions = true)
 final class RunArchiveCommand extends Subcommand {
 
@@ -58,134 +29,25 @@ final class RunArchiveCommand extends Subcommand {
   @ArgGroup(exclusive = false)
   private ClusterOptions cluster = new ClusterOptions();
 
-  private final Set<String> inTheWay = new TreeSet<>();
-  private long bytes;
-
   @Override
   protected void execute() throws Exception {
     cluster.checkOperator();
     Log log = cluster.open();
     RunDefinition run = RunArgument.find(log, runId);
-    List<RunView> all = RunView.of(log, log.runs());
-    RunView view = all.stream().filter(one -> one.run().id().equals(runId)).findAny().orElseThrow();
-    if (view.finished().isEmpty()) {
-      throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
+    RunArchiver.Result result;
+    try (ProgressLine line = new ProgressLine(err, "export")) {
+      result = new RunArchiver(cluster, log, archive, line::show).archive(run, endsSeries);
     }
-    if (inUse(all).contains(runId)) {
-      throw UserError.failed(
-          "Partners need run %s for '--from last'; archive it when the next run is finished.",
-          runId);
+    for (String id : result.exported()) {
+      out.printf(
+          "%s: the evidence of run %s, verified. Keep it on another disk.%n",
+          archive.resolve(id), id);
     }
-    if (!endsSeries && !view.isArchived() && Continuation.needed(all).contains(runId)) {
-      throw UserError.failed(
-          "Run %s is the last of its series; add --end-series if nobody will continue it.", runId);
-    }
-    for (RunView one : all) {
-      boolean isPart = Statistics.precedes(one.run(), runId) && one.finished().isPresent();
-      if ((isPart || one.run().equals(run)) && !Files.exists(receipt(one))) {
-        export(log, one);
-        out.printf(
-            "%s: the evidence of run %s, verified. Keep it on another disk.%n",
-            archive.resolve(one.run().id()), one.run().id());
-      }
-    }
-    Set<String> inUse = inUse(RunView.of(log, log.runs())); // a run may have started meanwhile
-    Set<String> archived =
-        all.stream()
-            .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))
-            .map(one -> one.run().id())
-            .collect(Collectors.toSet());
-    delete(log, archived);
     out.printf(
         "Deleted from the log: %s. The brokers remove their files within minutes.%n",
-        Figures.bytes(bytes));
-    long end = view.finished().get().getFinishedAt().toEpochMilli();
-    for (RunDefinition other : log.runs()) {
-      if (inTheWay.contains(other.id()) && other.since() < end) {
-        out.printf("More goes when run %s is archived to %s, too.%n", other.id(), archive);
-      }
+        Figures.bytes(result.deletedBytes()));
+    for (String id : result.inTheWay()) {
+      out.printf("More goes when run %s is archived to %s, too.%n", id, archive);
     }
-  }
-
-  /** The newest run with a model, and those that unfinished runs continue. */
-  private static Set<String> inUse(List<RunView> all) {
-    Set<String> ids = new HashSet<>();
-    Continuation.newest(all).ifPresent(view -> ids.add(view.run().id()));
-    all.stream()
-        .filter(view -> view.finished().isEmpty())
-        .forEach(view -> view.run().continuesFrom().ifPresent(from -> ids.add(from.getRun())));
-    return ids;
-  }
-
-  /**
-   * Exists if a run's bundle was verified, wherever that is now. The log says so, too, but agents
-   * could forge that record.
-   */
-  private Path receipt(RunView run) {
-    return archive.resolve(".receipts").resolve(run.run().id() + "." + run.seal());
-  }
-
-  /** Verifies the copy, not the log: soon it is the only evidence. */
-  private void export(Log log, RunView view) throws IOException, InterruptedException {
-    String id = view.run().id();
-    Path bundle = archive.resolve(id);
-    try (KafkaEvidence evidence = new KafkaEvidence(log);
-        ProgressLine line = new ProgressLine(err, "export")) {
-      if (!Files.exists(bundle.resolve(BundleManifest.FILE))) {
-        new BundleWriter(evidence, "the log", CoppiceVersion.read())
-            .write(view.run(), bundle, line::show);
-      }
-    }
-    try (BundleEvidence copy = BundleEvidence.open(bundle)) {
-      if (copy.manifest().ledger().filter(head -> !head.digest().equals(view.seal())).isPresent()) {
-        throw UserError.failed(
-            "%s has another seal than run %s, as after a restore: rename it, and try again.",
-            bundle, id);
-      }
-      Verification result =
-          new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
-      if (!result.holds()
-          || !result.head().equals(view.seal())
-          || !copy.checkFiles(_ -> {}).isEmpty()) {
-        throw UserError.failed(
-            "%s does not prove run %s, so nothing is deleted; 'coppice audit verify"
-                + " --bundle %1$s' says why.",
-            bundle, id);
-      }
-    }
-    WholeFile.flushAll(bundle);
-    log.tell(id, new RunArchived(view.seal()));
-    Files.createDirectories(receipt(view).getParent());
-    Files.createFile(receipt(view));
-  }
-
-  private void delete(Log log, Set<String> archived) throws InterruptedException {
-    Map<TopicPartition, RecordsToDelete> cuts = new HashMap<>();
-    try (LogReader reader = new LogReader(log.cluster())) {
-      for (Topic topic : Topic.ARCHIVED) {
-        for (int p = 0; p < reader.partitions(topic); p++) {
-          cuts.put(
-              new TopicPartition(log.cluster().name(topic), p),
-              RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived)));
-          reader.unfollow(topic);
-        }
-      }
-    }
-    cluster.ask(admin -> admin.deleteRecords(cuts).all().get());
-  }
-
-  private long firstKept(LogReader reader, Topic topic, int partition, Set<String> archived) {
-    reader.followSince(List.of(topic), partition, RecordSource.START);
-    while (!reader.hasReachedEnd()) {
-      for (LogReader.Entry entry : reader.poll(RunOrder.POLL)) {
-        String run = String.valueOf(entry.key()).split("/", 2)[0];
-        if (!archived.contains(run)) {
-          inTheWay.add(run);
-          return entry.offset();
-        }
-        bytes += entry.bytes();
-      }
-    }
-    return reader.position(topic, partition).orElseThrow();
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import io.coppice.host.RunControl;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.user.Figures;
 import io.coppice.run.view.RunStatus;
@@ -54,7 +55,7 @@ public final class RunCommand {
           }
           if (wait) {
             while (view.openRound().isPresent()) {
-              view.poll(RunOrder.POLL);
+              view.poll(RunControl.POLL);
             }
             out.println("The open round is closed.");
           }

@@ -1,20 +1,15 @@
 package io.coppice.console.run;
 
 import io.coppice.audit.VerifiedStatistics;
-import io.coppice.console.common.CoalitionDefaults;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
-import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.source.Datasets;
-import io.coppice.learning.data.source.Split;
-import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.host.StatisticsRun;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
-import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
@@ -86,18 +81,8 @@ public final class StatisticsCommand extends Subcommand {
     UserError.checkName("RUN", id);
     RunDraft given =
         (file == null ? new RunDraft() : new RunDraft().file(file)).orElse("privacy", "true");
-    Optional<String> chosen = Optional.ofNullable(label).or(() -> DataDefaults.label(given));
-    Dataset own =
-        UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());
-    if (own.features().isEmpty()) {
-      throw UserError.badInput("--data: %s is no table; statistics need named columns.", data);
-    }
-    StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
-    return Coalition.find(directory)
-        .map(coalition -> CoalitionDefaults.of(given, coalition, Optional.empty(), out::println))
-        .orElse(given)
-        .statistics(query)
-        .complete()
+    return StatisticsRun.definition(
+            given, data, Optional.ofNullable(label), Coalition.find(directory), out::println)
         .setRunId(id);
   }
 

@@ -6,20 +6,17 @@ import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
-import io.coppice.aggregator.AggregatorConfig;
-import io.coppice.aggregator.AggregatorService;
 import io.coppice.consent.Agreements;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
+import io.coppice.host.HostServices;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.WarmUp;
-import io.coppice.page.PageServer;
 import io.coppice.page.terminal.RunDisplay;
-import io.coppice.pruning.PruningService;
 import io.coppice.pruning.PruningService.TestData;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
@@ -36,7 +33,6 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -55,37 +51,26 @@ import java.util.Optional;
 import org.apache.kafka.common.utils.Utils;
 
 /**
- * The ring in this process: aggregator, pruning service and agents on a broker of their own. Each
- * is the code that runs alone elsewhere.
+ * A federation in this process: aggregator, pruning service and agents on a broker of their own.
+ * Each is the code that runs alone elsewhere.
  */
 public final class Federation implements AutoCloseable {
 
   /** An agent that has failed this often will not recover by itself. */
   private static final int ATTEMPTS = 3;
 
-  /** Keeps the services' work over a restart: nobody else could take it. */
-  private static final Optional<String> MEMBER = Optional.of("demo");
-
   private final Path directory;
 
-  /** Empty if the log is elsewhere. */
-  private final Optional<EmbeddedCluster> cluster;
-
+  private final HostServices services;
   private final Log log;
   private final SharedDevice device;
 
-  /** What is to be closed before the broker. */
-  private final List<AutoCloseable> started = new ArrayList<>();
-
-  private AggregatorService aggregator;
-  private PruningService pruning;
-  private PageServer page;
   private final List<KeeperService> keepers = new ArrayList<>();
 
-  private Federation(Path directory, Log log, Optional<EmbeddedCluster> cluster) {
+  private Federation(Path directory, HostServices services) {
     this.directory = directory;
-    this.log = log;
-    this.cluster = cluster;
+    this.services = services;
+    this.log = services.log();
     this.device = SharedDevice.forThisMachine();
   }
 
@@ -103,49 +88,8 @@ public final class Federation implements AutoCloseable {
     out.println("Starting a Kafka broker and a schema registry in " + directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
     out.println("Starting the aggregator and the pruning service");
-    return start(
-        directory,
-        Log.of(cluster.config()),
-        cluster.sizing(),
-        TestData.always(Optional.of(test)),
-        Optional.of(cluster));
-  }
-
-  /**
-   * Starts everything but the agents, on a log that exists.
-   *
-   * @param directory of the services' state
-   * @param sizing the topics' actual partitions
-   * @param cluster holds the log, and is closed with the services; empty if the log is elsewhere
-   */
-  public static Federation start(
-      Path directory, Log log, Sizing sizing, TestData test, Optional<EmbeddedCluster> cluster) {
-    Federation federation = new Federation(directory, log, cluster);
-    try {
-      federation.startServices(sizing, test);
-      return federation;
-    } catch (RuntimeException e) {
-      federation.close();
-      throw e;
-    }
-  }
-
-  private void startServices(Sizing sizing, TestData test) {
-    AggregatorConfig config =
-        new AggregatorConfig(
-            log.cluster(),
-            AggregatorConfig.applicationId(log.cluster().topicPrefix()),
-            directory.resolve("streams"),
-            Math.min(2, Runtime.getRuntime().availableProcessors()),
-            AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
-            0,
-            MEMBER);
-    aggregator =
-        closeLater(new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry()));
-    aggregator.start(); // it gets its share of the work while the others start
-    pruning = closeLater(new PruningService(log, MEMBER, test, new SimpleMeterRegistry()));
-    pruning.start();
-    page = closeLater(PageServer.local(log));
+    return new Federation(
+        directory, HostServices.start(directory, cluster, TestData.always(Optional.of(test))));
   }
 
   /**
@@ -167,7 +111,7 @@ public final class Federation implements AutoCloseable {
 
   /** Where a browser shows the runs live. */
   public String page() {
-    return page.address();
+    return services.page();
   }
 
   /**
@@ -223,17 +167,15 @@ public final class Federation implements AutoCloseable {
         .forEach(one -> known.put(one.getName(), key(directory, one.getName()).publicKey()));
     for (String name : run.keepers()) {
       KeeperService keeper =
-          closeLater(
-              new KeeperService(
-                  log,
-                  new KeeperIdentity(
-                      name,
-                      key(directory, name).pair(),
-                      new ConsentPolicy(
-                          Consent.TRIAL, Agreements.to(known, Settings.LEAST_PARTNERS)),
-                      true),
-                  created(directory.resolve("keepers").resolve(name)),
-                  new SimpleMeterRegistry()));
+          new KeeperService(
+              log,
+              new KeeperIdentity(
+                  name,
+                  key(directory, name).pair(),
+                  new ConsentPolicy(Consent.TRIAL, Agreements.to(known, Settings.LEAST_PARTNERS)),
+                  true),
+              created(directory.resolve("keepers").resolve(name)),
+              new SimpleMeterRegistry());
       keepers.add(keeper);
       keeper.start();
     }
@@ -299,24 +241,16 @@ public final class Federation implements AutoCloseable {
     }
   }
 
-  /** Fails if the aggregator has stopped. No run continues without it. */
-  public void checkAggregator() {
-    if (!aggregator.health().alive()) {
-      throw UserError.failed(
-          "The aggregator has stopped; " + directory.resolve(LocalData.LOG_FILE) + " says why.");
-    }
-  }
-
   /** Fails if waiting longer would not help. */
   private void checkHealth(RunView view, List<AgentRunner> agents) {
-    Failures.throwIf(cluster.flatMap(EmbeddedCluster::diskFault), UserError::failed);
-    checkAggregator();
+    Failures.throwIf(services.diskFault(), UserError::failed);
+    services.checkAggregator();
     Optional<String> fault =
         agents.stream()
             .filter(agent -> agent.isRefused() || agent.failures() >= ATTEMPTS)
             .map(agent -> agent.fault().orElse("An agent fails again and again."))
             .findFirst()
-            .or(() -> pruning.faults().stream().findFirst())
+            .or(services::pruningFault)
             .or(() -> keepers.stream().flatMap(k -> k.faults().stream()).findFirst())
             .or(() -> view.stuckBecause().map(Federation::sentence))
             .or(
@@ -336,16 +270,11 @@ public final class Federation implements AutoCloseable {
         first.getReason() == RejectReason.NON_FINITE ? " A lower --learning-rate may help." : "");
   }
 
-  private <C extends AutoCloseable> C closeLater(C component) {
-    started.add(component);
-    return component;
-  }
-
   /** Stops everything, at points where nothing is half-written. */
   @Override
   public void close() {
     // In parallel, because each waits for its last poll.
-    started.parallelStream().forEach(service -> Utils.closeQuietly(service, "a service"));
-    cluster.ifPresent(last -> Utils.closeQuietly(last, "the broker"));
+    keepers.parallelStream().forEach(keeper -> Utils.closeQuietly(keeper, "a keeper"));
+    services.close();
   }
 }

@@ -1,6 +1,8 @@
 package io.coppice.experiments.federation;
 
 import io.coppice.agent.DeviceLink;
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.host.HostServices;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
@@ -38,9 +40,6 @@ import java.util.stream.Stream;
 
 /** The data of agents in this process, and the link over which each of them trains. */
 public final class LocalData {
-
-  /** Where log lines go. */
-  static final String LOG_FILE = "coppice.log";
 
   /** Remembers the data of a directory's runs: they are no part of a run's definition. */
   private static final String FILE = "data.txt";
@@ -358,6 +357,7 @@ public final class LocalData {
     if (directory.toString().isBlank()) {
       throw UserError.badInput(option + " names no directory.");
     }
+    EmbeddedCluster.checkVersion(directory);
     Path file = directory.resolve(FILE);
     String before;
     try {
@@ -378,6 +378,6 @@ public final class LocalData {
           "%s holds a run with other data (%s): give the same options as then, or another %s.",
           directory, before, option);
     }
-    openLogFile.accept(directory.resolve(LOG_FILE));
+    openLogFile.accept(directory.resolve(HostServices.LOG_FILE));
   }
 }

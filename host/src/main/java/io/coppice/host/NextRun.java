@@ -1,4 +1,4 @@
-package io.coppice.console.run;
+package io.coppice.host;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;

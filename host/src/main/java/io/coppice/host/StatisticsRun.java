@@ -1,9 +1,16 @@
-package io.coppice.console.run;
+package io.coppice.host;
 
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -14,21 +21,48 @@ import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Starts federated statistics, and waits for their result. */
-record StatisticsRun(Log log, PrintWriter out) {
+public record StatisticsRun(Log log, PrintWriter out) {
 
   /** Agents need a moment to join, which is no news. */
   private static final Duration QUIET = Duration.ofSeconds(10);
 
   /** A deadline may be much shorter than agents need to read their data. */
   private static final Duration LEAST_PATIENCE = Duration.ofMinutes(1);
+
+  /**
+   * The definition, without an id, of statistics over the columns of the operator's table.
+   *
+   * @throws UserError if the data are no table, or too few partners have joined
+   */
+  public static TrainingRun.Builder definition(
+      RunDraft given,
+      Path data,
+      Optional<String> label,
+      Optional<Coalition> coalition,
+      Consumer<String> notes) {
+    Optional<String> chosen = label.or(() -> DataDefaults.label(given));
+    Dataset own =
+        UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());
+    if (own.features().isEmpty()) {
+      throw UserError.badInput("--data: %s is no table; statistics need named columns.", data);
+    }
+    StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
+    return coalition
+        .map(hosted -> CoalitionDefaults.of(given, hosted, Optional.empty(), notes))
+        .orElse(given)
+        .statistics(query)
+        .complete();
+  }
 
   /**
    * The statistics for a training run. A repeated command finds those that it has started.
@@ -63,9 +97,11 @@ record StatisticsRun(Log log, PrintWriter out) {
   }
 
   /**
+   * Defines the run, and blocks until its result is verified.
+   *
    * @throws UserError if an agent stays away; the run is then finished
    */
-  TableStatistics start(TrainingRun.Builder wanted) throws InterruptedException {
+  public TableStatistics start(TrainingRun.Builder wanted) throws InterruptedException {
     TrainingRun run = wanted.setCreatedAt(Instant.now()).build();
     if (log.find(Optional.of(run.getRunId())).isPresent()) {
       throw UserError.badInput("Run %s already exists: choose another id.", run.getRunId());
@@ -98,7 +134,7 @@ record StatisticsRun(Log log, PrintWriter out) {
     } else if (!Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DATA).containsAll(reasons)) {
       return Optional.of(QUIET);
     }
-    // An owner may mend a file, but an old agent may never say anything.
+    // An owner may mend a file, but an agent may stay offline for ever.
     return reasons.contains(AbsenceReason.UNANSWERED) ? Optional.empty() : Optional.of(usual);
   }
 
@@ -121,7 +157,7 @@ record StatisticsRun(Log log, PrintWriter out) {
         out.println(status);
         told = status;
       }
-      view.poll(RunOrder.POLL);
+      view.poll(RunControl.POLL);
     }
   }
 }

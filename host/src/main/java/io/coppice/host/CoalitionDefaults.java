@@ -1,6 +1,5 @@
-package io.coppice.console.common;
+package io.coppice.host;
 
-import io.coppice.consent.Agreements;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.LogTensors;
@@ -166,7 +165,12 @@ public final class CoalitionDefaults {
       if (!state.isOver() && !gone.isEmpty() && gone.size() < partners.size()) {
         sentences.add(
             "Run %s cannot continue without %s; 'coppice run finish %1$s' ends it."
-                .formatted(state.run().id(), Agreements.names(gone)));
+                .formatted(
+                    state.run().id(),
+                    gone.stream()
+                        .map(one -> one.getName())
+                        .sorted()
+                        .collect(Collectors.joining(", "))));
       }
     }
     return sentences;

@@ -1,4 +1,4 @@
-package io.coppice.console.common;
+package io.coppice.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

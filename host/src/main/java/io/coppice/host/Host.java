@@ -1,0 +1,133 @@
+package io.coppice.host;
+
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.embedded.EmbeddedClusterException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.pruning.PruningService.TestData;
+import io.coppice.relay.Coalition;
+import io.coppice.relay.RelayServer;
+import io.coppice.relay.RelayServer.Door;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.service.ClusterOptions;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.apache.kafka.common.utils.Utils;
+
+/**
+ * Hosts a coalition in this process: the log, the services, and the relay for partners. They work
+ * on threads of their own until {@link #close}. Call the methods from one thread at a time.
+ */
+public final class Host implements AutoCloseable {
+
+  /** One process reads all partitions, so more of them would only slow down transactions. */
+  private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
+
+  /**
+   * How a coalition is hosted.
+   *
+   * @param port where the relay listens; empty for the port of the coalition's address
+   * @param testData for all runs; empty for the data that each run was started with
+   * @param cluster that holds the log; empty for a broker in this process
+   */
+  public record Options(
+      Optional<Integer> port, Optional<Dataset> testData, Optional<ClusterOptions> cluster) {
+    public static final Options DEFAULT =
+        new Options(Optional.empty(), Optional.empty(), Optional.empty());
+  }
+
+  /** A partner has seen records of these runs that the log lacks, as after a restore. */
+  public record Rollback(String partner, List<String> runs) {}
+
+  private final Coalition coalition;
+  private final HostServices services;
+  private final RelayServer relay;
+  private final Set<Rollback> known;
+
+  private Host(Coalition coalition, HostServices services, int port) throws IOException {
+    this.coalition = coalition;
+    this.services = services;
+    this.known = new HashSet<>(rollbacks());
+    this.relay =
+        new RelayServer(
+            services.log(),
+            coalition.partners(),
+            Door.open(coalition, port).narrowed(),
+            new SimpleMeterRegistry());
+  }
+
+  /**
+   * Opens the coalition in a directory, or founds one there.
+   *
+   * @param name by which partners reach this machine, as NAME or NAME:PORT
+   * @throws UserError if the name is wrong, or the coalition has another one
+   * @throws EmbeddedClusterException if the directory is too old; it stays untouched
+   */
+  public static Coalition coalition(Path directory, String name) {
+    EmbeddedCluster.checkVersion(directory);
+    return Coalition.in(directory, name);
+  }
+
+  /**
+   * Returns when partners can connect, after some seconds. Unfinished runs resume.
+   *
+   * @throws UserError if the port is taken, or the external cluster does not answer
+   * @throws EmbeddedClusterException if the broker cannot use the coalition's directory
+   */
+  public static Host start(Coalition coalition, Options options)
+      throws IOException, InterruptedException {
+    HostServices services = startServices(coalition, options);
+    try {
+      coalition.writeCluster(services.log().cluster());
+      return new Host(coalition, services, options.port().orElse(coalition.address().getPort()));
+    } catch (IOException | RuntimeException e) {
+      services.close();
+      throw e;
+    }
+  }
+
+  private static HostServices startServices(Coalition coalition, Options options)
+      throws InterruptedException {
+    Path directory = coalition.directory();
+    TestData test =
+        options.testData().isPresent()
+            ? TestData.always(options.testData())
+            : run ->
+                coalition.testData(run.id()).map(path -> () -> Datasets.open(path, Split.TEST));
+    if (options.cluster().isEmpty()) {
+      return HostServices.start(directory, EmbeddedCluster.start(directory, 0, 0, SIZING), test);
+    }
+    ClusterOptions cluster = options.cluster().get();
+    Sizing sizing = cluster.createTopics(Sizing.DEFAULT);
+    return HostServices.start(directory, Log.of(cluster.config()), sizing, test);
+  }
+
+  public HostServices services() {
+    return services;
+  }
+
+  /** The rollbacks that partners have reported since the last call, or since the start. */
+  public List<Rollback> newRollbacks() throws IOException {
+    return rollbacks().stream().filter(known::add).toList();
+  }
+
+  private List<Rollback> rollbacks() throws IOException {
+    return coalition.partners().lost().entrySet().stream()
+        .map(lost -> new Rollback(lost.getKey(), List.copyOf(lost.getValue())))
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    Utils.closeQuietly(relay, "the relay");
+    services.close();
+  }
+}

@@ -1,0 +1,197 @@
+package io.coppice.host;
+
+import io.coppice.audit.RunVerifier;
+import io.coppice.audit.Verification;
+import io.coppice.audit.bundle.BundleEvidence;
+import io.coppice.audit.bundle.BundleManifest;
+import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.RecordSource;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.RunArchived;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.WholeFile;
+import io.coppice.service.ClusterOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.DoubleConsumer;
+import java.util.stream.Collectors;
+import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.common.TopicPartition;
+
+/**
+ * Moves one finished run from the log into a verified bundle. Kafka deletes only the start of a
+ * partition, and runs share partitions. So a record goes when its run and the runs of all records
+ * before it are archived.
+ */
+public final class RunArchiver {
+
+  /**
+   * What archiving has done.
+   *
+   * @param exported ids of the runs whose bundles were verified now
+   * @param inTheWay ids of the runs that must be archived before more can be deleted
+   */
+  public record Result(List<String> exported, long deletedBytes, List<String> inTheWay) {}
+
+  private final ClusterOptions cluster;
+  private final Log log;
+  private final Path archive;
+  private final DoubleConsumer progress;
+  private final Set<String> inTheWay = new TreeSet<>();
+  private long bytes;
+
+  /**
+   * @param archive gets a directory for each run
+   * @param progress of each export, from 0 to 1
+   */
+  public RunArchiver(ClusterOptions cluster, Log log, Path archive, DoubleConsumer progress) {
+    this.cluster = cluster;
+    this.log = log;
+    this.archive = archive;
+    this.progress = progress;
+  }
+
+  /**
+   * Archives a run with its statistics. After a crash, the same call completes the work.
+   *
+   * @param endsSeries whether it may be the last of its series, which nobody can continue then
+   * @throws UserError if the run is unfinished or still needed, or its bundle does not verify
+   */
+  public Result archive(RunDefinition run, boolean endsSeries)
+      throws IOException, InterruptedException {
+    String runId = run.id();
+    List<RunView> all = RunView.of(log, log.runs());
+    RunView view = all.stream().filter(one -> one.run().id().equals(runId)).findAny().orElseThrow();
+    if (view.finished().isEmpty()) {
+      throw UserError.failed("Run %s is not finished; 'coppice run finish %1$s' ends it.", runId);
+    }
+    if (inUse(all).contains(runId)) {
+      throw UserError.failed(
+          "Partners need run %s for '--from last'; archive it when the next run is finished.",
+          runId);
+    }
+    if (!endsSeries && !view.isArchived() && Continuation.needed(all).contains(runId)) {
+      throw UserError.failed(
+          "Run %s is the last of its series; add --end-series if nobody will continue it.", runId);
+    }
+    List<String> exported = new ArrayList<>();
+    for (RunView one : all) {
+      boolean isPart = Statistics.precedes(one.run(), runId) && one.finished().isPresent();
+      if ((isPart || one.run().equals(run)) && !Files.exists(receipt(one))) {
+        export(one);
+        exported.add(one.run().id());
+      }
+    }
+    Set<String> inUse = inUse(RunView.of(log, log.runs())); // a run may have started meanwhile
+    Set<String> archived =
+        all.stream()
+            .filter(one -> Files.exists(receipt(one)) && !inUse.contains(one.run().id()))
+            .map(one -> one.run().id())
+            .collect(Collectors.toSet());
+    delete(archived);
+    long end = view.finished().get().getFinishedAt().toEpochMilli();
+    List<String> earlier =
+        log.runs().stream()
+            .filter(other -> inTheWay.contains(other.id()) && other.since() < end)
+            .map(RunDefinition::id)
+            .toList();
+    return new Result(exported, bytes, earlier);
+  }
+
+  /** The newest run with a model, and those that unfinished runs continue. */
+  private static Set<String> inUse(List<RunView> all) {
+    Set<String> ids = new HashSet<>();
+    Continuation.newest(all).ifPresent(view -> ids.add(view.run().id()));
+    all.stream()
+        .filter(view -> view.finished().isEmpty())
+        .forEach(view -> view.run().continuesFrom().ifPresent(from -> ids.add(from.getRun())));
+    return ids;
+  }
+
+  /**
+   * Exists if a run's bundle was verified, wherever that is now. The log says so, too, but agents
+   * could forge that record.
+   */
+  private Path receipt(RunView run) {
+    return archive.resolve(".receipts").resolve(run.run().id() + "." + run.seal());
+  }
+
+  /** Verifies the copy, not the log: soon it is the only evidence. */
+  private void export(RunView view) throws IOException, InterruptedException {
+    String id = view.run().id();
+    Path bundle = archive.resolve(id);
+    try (KafkaEvidence evidence = new KafkaEvidence(log)) {
+      if (!Files.exists(bundle.resolve(BundleManifest.FILE))) {
+        new BundleWriter(evidence, "the log", CoppiceVersion.read())
+            .write(view.run(), bundle, progress);
+      }
+    }
+    try (BundleEvidence copy = BundleEvidence.open(bundle)) {
+      if (copy.manifest().ledger().filter(head -> !head.digest().equals(view.seal())).isPresent()) {
+        throw UserError.failed(
+            "%s has another seal than run %s, as after a restore: rename it, and try again.",
+            bundle, id);
+      }
+      Verification result =
+          new RunVerifier(copy, view.run(), RunVerifier.Options.all(), _ -> {}).verify();
+      if (!result.holds()
+          || !result.head().equals(view.seal())
+          || !copy.checkFiles(_ -> {}).isEmpty()) {
+        throw UserError.failed(
+            "%s does not prove run %s, so nothing is deleted; 'coppice audit verify"
+                + " --bundle %1$s' says why.",
+            bundle, id);
+      }
+    }
+    WholeFile.flushAll(bundle);
+    log.tell(id, new RunArchived(view.seal()));
+    Files.createDirectories(receipt(view).getParent());
+    Files.createFile(receipt(view));
+  }
+
+  private void delete(Set<String> archived) throws InterruptedException {
+    Map<TopicPartition, RecordsToDelete> cuts = new HashMap<>();
+    try (LogReader reader = new LogReader(log.cluster())) {
+      for (Topic topic : Topic.ARCHIVED) {
+        for (int p = 0; p < reader.partitions(topic); p++) {
+          cuts.put(
+              new TopicPartition(log.cluster().name(topic), p),
+              RecordsToDelete.beforeOffset(firstKept(reader, topic, p, archived)));
+          reader.unfollow(topic);
+        }
+      }
+    }
+    cluster.ask(admin -> admin.deleteRecords(cuts).all().get());
+  }
+
+  private long firstKept(LogReader reader, Topic topic, int partition, Set<String> archived) {
+    reader.followSince(List.of(topic), partition, RecordSource.START);
+    while (!reader.hasReachedEnd()) {
+      for (LogReader.Entry entry : reader.poll(RunControl.POLL)) {
+        String run = String.valueOf(entry.key()).split("/", 2)[0];
+        if (!archived.contains(run)) {
+          inTheWay.add(run);
+          return entry.offset();
+        }
+        bytes += entry.bytes();
+      }
+    }
+    return reader.position(topic, partition).orElseThrow();
+  }
+}

@@ -1,0 +1,312 @@
+package io.coppice.host;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.relay.Coalition;
+import io.coppice.run.Choice;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.SettingsText;
+import io.coppice.run.draft.TrainingDefaults;
+import io.coppice.run.log.Log;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.Shell;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.PrivacyGuarantee;
+import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.Failures;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.service.ClusterOptions;
+import io.coppice.service.StopSignal;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntFunction;
+
+/**
+ * Completes a draft from the coalition, the data and an earlier run, and defines it in the log. An
+ * instance starts one run, in the calling thread.
+ */
+public final class RunStarter {
+
+  private static final DateTimeFormatter NEW_ID =
+      DateTimeFormatter.ofPattern("'run-'yyyyMMdd-HHmmss");
+
+  /**
+   * What the operator says besides the settings.
+   *
+   * @param data the operator's own samples, which give defaults and test the models
+   * @param from the run to continue: its id, {@code last}, or {@code last:ID}
+   * @param ifAbsent whether an existing run with the same id and definition is accepted
+   * @param dryRun whether the definition is only checked and described
+   */
+  public record Options(
+      Optional<Path> data, Optional<String> from, boolean ifAbsent, boolean dryRun) {}
+
+  private final ClusterOptions cluster;
+  private final Sizing sizing;
+  private final Optional<Coalition> coalition;
+  private final Options options;
+  private final PrintWriter out;
+
+  /** What a person should know about the data. */
+  private final List<String> notes = new ArrayList<>();
+
+  /** Settings that follow from the data. */
+  private List<Choice> choices = List.of();
+
+  /**
+   * @param sizing of topics that do not exist yet
+   * @param out is told what was chosen, and why
+   */
+  public RunStarter(
+      ClusterOptions cluster,
+      Sizing sizing,
+      Optional<Coalition> coalition,
+      Options options,
+      PrintWriter out) {
+    this.cluster = cluster;
+    this.sizing = sizing;
+    this.coalition = coalition;
+    this.options = options;
+    this.out = out;
+  }
+
+  /**
+   * Defines the run, which is private unless the draft says otherwise. For a new model of a table,
+   * this first waits for the agents' statistics.
+   *
+   * @return the run in the log; empty after a dry run
+   * @throws UserError if settings or data are wrong, the id is taken, or the log does not answer
+   */
+  public Optional<RunDefinition> start(RunDraft given) throws IOException, InterruptedException {
+    RunDraft draft = given.orElse("privacy", "true");
+    if (options.ifAbsent() && draft.runId().isEmpty()) {
+      throw UserError.badInput(
+          "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
+    }
+    if (coalition.isPresent() && !options.dryRun() && !coalition.get().partners().all().isEmpty()) {
+      CoalitionDefaults.stranded(coalition.get(), cluster.open()).forEach(out::println);
+    }
+    return options.from().isPresent()
+        ? startNext(draft, new NextRun(cluster.open(), options.from().get(), draft.runId()))
+        : startFirst(draft);
+  }
+
+  private Optional<RunDefinition> startFirst(RunDraft given)
+      throws IOException, InterruptedException {
+    RunDraft draft = withPartners(given, Optional.empty());
+    String id = draft.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID));
+    Optional<Path> data = options.data();
+    draft = data.isPresent() ? suit(draft, id, data.get()) : DataDefaults.ofModel(draft);
+    TrainingRun run = complete(draft, id);
+    var weights = draft.weights(run);
+    fitAndExplain(draft, run, List.of());
+    return publish(run, weights, data);
+  }
+
+  private Optional<RunDefinition> startNext(RunDraft given, NextRun next)
+      throws IOException, InterruptedException {
+    Optional<Path> data =
+        options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
+    RunDraft draft =
+        withPartners(
+            next.draft(given, coalition.isPresent(), data, out), Optional.of(next.previous()));
+    Set<String> lost = lostIds();
+    TrainingRun run = complete(draft, draft.runId().orElseGet(() -> next.id(lost, notes::add)));
+    var weights = next.addWeights(run);
+    fitAndExplain(draft, run, next.runs());
+    return publish(run, weights, data);
+  }
+
+  private RunDraft withPartners(RunDraft draft, Optional<RunDefinition> previous) {
+    return coalition
+        .map(hosted -> CoalitionDefaults.of(draft, hosted, previous, notes::add))
+        .orElse(draft);
+  }
+
+  /** Ids that partners refuse, because they saw these runs before the log was rolled back. */
+  private Set<String> lostIds() throws IOException {
+    Set<String> lost = new HashSet<>();
+    if (coalition.isPresent()) {
+      coalition.get().partners().lost().values().forEach(lost::addAll);
+    }
+    return lost;
+  }
+
+  private static TrainingRun complete(RunDraft draft, String id) {
+    return draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
+  }
+
+  private void fitAndExplain(RunDraft draft, TrainingRun run, List<RunDefinition> earlier) {
+    if (coalition.isPresent()) {
+      CoalitionDefaults.fitDeadline(draft, run);
+    }
+    draft.aboutNetwork().ifPresent(notes::add);
+    notes.forEach(out::println);
+    TrainingDefaults.explain(choices, draft, out);
+    if (RunDefinition.hasDifferentialPrivacy(run)) {
+      tellOfNoise(RunDefinition.of(run, 0), earlier);
+    }
+  }
+
+  private Optional<RunDefinition> publish(
+      TrainingRun run, IntFunction<List<CheckpointShard>> weights, Optional<Path> data)
+      throws IOException, InterruptedException {
+    if (options.dryRun()) {
+      out.println("The definition is valid:");
+      describe(run);
+      return Optional.empty();
+    }
+    checkFits(RunDefinition.of(run, 0), cluster.createTopics(sizing));
+    Log log = Log.of(cluster.config());
+    Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
+    if (existing.isPresent()) {
+      accept(existing.get(), run);
+      out.printf("Run %s already exists with this definition.%n", run.getRunId());
+      return existing;
+    }
+    if (coalition.isPresent() && data.isPresent() && ImportedNetwork.isComputable(run)) {
+      coalition.get().testOn(run.getRunId(), data.get());
+      out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
+    }
+    try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
+      RunDefinition defined = log.define(run, weights);
+      out.printf("Run %s is defined.%n", defined.id());
+      describe(run);
+      out.printf(
+          "%nIt starts when %d agents have joined.%n", run.getParticipation().getExpectedAgents());
+      return Optional.of(defined);
+    }
+  }
+
+  /** A series keeps its test data, because a cron job names no file. */
+  private Optional<Path> testDataOf(RunDefinition previous, Coalition coalition) {
+    Optional<Path> known = coalition.testData(previous.id());
+    Optional<Path> data = known.filter(Files::exists);
+    if (data.isEmpty() && previous.isComputable()) {
+      notes.add(
+          known.map(path -> "The test data " + path + " are gone. ").orElse("")
+              + "Without --data, this run has no accuracy, unless 'coppice host' has --test-data.");
+    }
+    return data;
+  }
+
+  /** Adds settings that follow from the operator's own data, and from statistics of all agents. */
+  private RunDraft suit(RunDraft draft, String id, Path data)
+      throws IOException, InterruptedException {
+    Dataset found =
+        UserError.reading(
+            "--data", () -> Datasets.open(data, Split.TRAIN, DataDefaults.label(draft)).labelled());
+    Dataset own = DataDefaults.shaped(found, draft);
+    Proposal proposal = UserError.reading("--data", own::proposal);
+    RunDraft alone = suit(draft, own, proposal.spec(), own.size(), own.size());
+    DataDefaults.checkCanPublish("--data", own);
+    notes.addAll(own.notes());
+    notes.addAll(proposal.notes());
+    Optional<StatisticsQuery> query =
+        DataDefaults.statistics(draft, own, proposal.spec(), notes::add);
+    if (query.isEmpty() || options.dryRun()) {
+      query.ifPresent(
+          _ -> notes.add("A real start takes columns, words and knots from all agents."));
+      return alone;
+    }
+    // This also finds mistakes before anybody is asked.
+    int agents = alone.complete().getParticipation().getExpectedAgents();
+    TrainingRun.Builder wanted = draft.statistics(query.get()).complete();
+    cluster.createTopics(sizing);
+    notes.forEach(out::println);
+    notes.clear();
+    try {
+      TableStatistics all =
+          new StatisticsRun(Log.of(cluster.config()), out).before(id, wanted, lostIds());
+      Proposal common = all.proposal();
+      notes.addAll(common.notes());
+      List<String> added = new ArrayList<>(proposal.spec().ignored());
+      added.removeAll(common.spec().ignored());
+      if (!added.isEmpty()) {
+        notes.add(
+            "Used after all, because other agents have values: " + Figures.list(added, 10) + ".");
+      }
+      notes.add(
+          "To see the statistics: %s statistics %s%s"
+              .formatted(Shell.coppice(), id, cluster.given()));
+      // The statistics count rows, and a window has several.
+      int samples = Math.clamp(all.label().filled() / own.width(), agents, Integer.MAX_VALUE);
+      return suit(draft, own, common.spec(), samples, samples / agents);
+    } catch (UserError | DataFormatException e) {
+      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      return alone;
+    }
+  }
+
+  private RunDraft suit(RunDraft draft, Dataset own, DataSpec proposed, int samples, int ofAgent) {
+    RunDraft suited = DataDefaults.of(draft, own, proposed);
+    if (TrainingDefaults.exist(own, samples)) {
+      choices =
+          TrainingDefaults.of(suited, own, samples, ofAgent).stream()
+              .filter(choice -> TrainingDefaults.isOpen(choice, draft))
+              .toList();
+      for (Choice choice : choices) {
+        suited = suited.orElse(choice.key(), choice.value());
+      }
+    }
+    return suited;
+  }
+
+  private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
+    PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
+    double cost = GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon());
+    out.printf(
+        "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one.%n%n",
+        Figures.count((long) (GaussianAccountant.muSquared(8) / cost), "run"));
+  }
+
+  /** Some clusters allow only small records. */
+  private static void checkFits(RunDefinition run, Sizing topics) {
+    if (run.largestRecord() > topics.recordBytes()) {
+      throw UserError.badInput(
+          "The run needs records of %s: a bit for each of %s weights, but the topics of"
+              + " this cluster take at most %s (max.message.bytes); raise that.",
+          Figures.bytes(run.largestRecord()),
+          Figures.count(run.layout().size()),
+          Figures.bytes(topics.recordBytes()));
+    }
+  }
+
+  /** Checks that an existing run has the same definition. */
+  private void accept(RunDefinition existing, TrainingRun run) {
+    if (!options.ifAbsent()) {
+      throw UserError.badInput(
+          "Run %s already exists: choose another id with --run, or add --if-absent to keep it.",
+          existing.id());
+    }
+    Failures.throwIf(
+        SettingsText.difference(existing.definition(), run),
+        difference ->
+            UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
+  }
+
+  private void describe(TrainingRun run) {
+    SettingsText.description(run).forEach((label, text) -> out.printf("  %-12s%s%n", label, text));
+  }
+}
