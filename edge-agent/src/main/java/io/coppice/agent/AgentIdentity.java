@@ -1,26 +1,17 @@
 package io.coppice.agent;
 
-import io.coppice.consent.Budget;
-import io.coppice.run.settings.Consent;
+import io.coppice.consent.ConsentPolicy;
 import io.coppice.schemas.LogKeys;
 import java.nio.ByteBuffer;
-import java.util.Optional;
 
 /**
  * Who an agent is.
  *
  * @param agentId unique within every run
  * @param key signs the submissions
- * @param consent to which definitions
- * @param demand empty for an agent that takes part in open runs, too
- * @param budget empty in a trial, in which one person is everybody
+ * @param consent decides which runs it joins
  */
-public record AgentIdentity(
-    String agentId,
-    AgentKey key,
-    Consent consent,
-    Optional<PrivacyDemand> demand,
-    Optional<Budget> budget) {
+public record AgentIdentity(String agentId, AgentKey key, ConsentPolicy consent) {
 
   /**
    * @throws IllegalArgumentException if the id is not allowed

@@ -1,25 +1,30 @@
 package io.coppice.agent;
 
-import io.coppice.consent.Agreements;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
-import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.consent.DefinitionOption;
+import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerData;
+import io.coppice.consent.PartnerHome;
+import io.coppice.consent.RollbackDetector;
+import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
-import io.coppice.service.ConsentOption;
 import io.coppice.service.Program;
+import io.coppice.service.Service;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -45,9 +50,9 @@ public final class AgentProgram extends Program {
 
   @Mixin private KeyOptions key;
 
-  @Mixin private ConsentOption consent;
+  @Mixin private DefinitionOption consent;
 
-  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + Consent.LEAST_SAMPLES)
+  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + DisclosureLimits.LEAST_SAMPLES)
   private int samples;
 
   /** What an agent can demand of runs. */
@@ -75,17 +80,15 @@ public final class AgentProgram extends Program {
   @Option(names = "--budget", paramLabel = "FILE")
   private Path budget;
 
+  @Option(names = "--directory", paramLabel = "DIR")
+  private Path directory;
+
   @Option(names = "--slots", paramLabel = "DIR")
   private Path slots;
 
   private Optional<AgentSlot> slot = Optional.empty();
   private AgentIdentity identity;
-  private AgentData own;
-  private boolean onlyNamedStatistics;
-
-  /** Empty if the owner has named the definition, or even accepts open runs. */
-  private Optional<ExpectedSchema> outline = Optional.empty();
-
+  private PartnerData own;
   private DeviceLink speed;
 
   @Override
@@ -94,37 +97,57 @@ public final class AgentProgram extends Program {
     slot = Optional.ofNullable(slots).map(this::takeSlot);
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
     cluster.forAgent(name);
-    Consent given = consent.read().withSamples(Math.max(samples, Consent.LEAST_SAMPLES));
+    Terms terms = terms();
     AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
-    Budget.Limit limit =
-        UserError.reading(
-            "--max-epsilon", () -> Budget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
-    boolean limitsEpsilon = maxEpsilon != null && Double.isFinite(limit.epsilon());
-    onlyNamedStatistics =
-        (privacy == Demand.required || limitsEpsilon) && given.definition().isEmpty();
-    Path spent =
-        budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
-    identity =
-        new AgentIdentity(
-            name,
-            signing,
-            given,
-            demand(given),
-            Optional.of(new Budget(spent, () -> Optional.of(limit))));
     runs.forEach(run -> UserError.checkName("--run", run));
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
-    own = data.read(slot.map(AgentSlot::number));
-    if (privacy == Demand.required && given.definition().isEmpty()) {
-      outline = Optional.of(new ExpectedSchema(own.train()));
+    Path spent =
+        budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
+    // No private run can name a key that ends with the process, so there is nothing to remember.
+    Optional<PartnerHome> home = signing.file().flatMap(file -> home(name, file, spent));
+    identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home, Optional.of(spent)));
+    Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number));
+    if (home.isPresent()) {
+      own = new LocalDataSource(home.get(), data.path(), reader, LOG::warn);
+    } else {
+      AgentData unchanging = reader.get();
+      own = _ -> unchanging;
     }
   }
 
-  private AgentData dataFor(RunDefinition run) {
-    if (onlyNamedStatistics) {
-      PrivacyDemand.checkStatistics(run, runs);
+  private Terms terms() {
+    Optional<String> definition = consent.read();
+    Budget.Limit limit =
+        UserError.reading(
+            "--max-epsilon", () -> Budget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
+    boolean isCareful = privacy == Demand.required || (maxEpsilon != null && limit.isFinite());
+    return new Terms(
+        peers(),
+        privacy == Demand.any,
+        Terms.Weights.VERIFIED,
+        definition,
+        Math.max(samples, DisclosureLimits.LEAST_SAMPLES),
+        Optional.of(limit),
+        isCareful && definition.isEmpty() ? Optional.of(runs) : Optional.empty());
+  }
+
+  /** An agent that accepts open runs may lack a writable disk. */
+  private Optional<PartnerHome> home(String name, Path keyFile, Path spent) {
+    Path usual =
+        slot.map(taken -> taken.directory().resolve("memory"))
+            .orElse(spent.resolveSibling(name + ".memory"));
+    PartnerHome home = new PartnerHome(name, directory != null ? directory : usual, keyFile);
+    if (home.directory().toFile().mkdirs() || Files.isWritable(home.directory())) {
+      return Optional.of(home);
     }
-    outline.ifPresent(usual -> PrivacyDemand.checkReading(run, usual));
-    return own;
+    String problem =
+        home.directory()
+            + " cannot be written, so this agent cannot notice changed data or a rolled back log; choose another --directory.";
+    if (privacy == Demand.required || directory != null) {
+      throw UserError.badInput("%s", problem);
+    }
+    LOG.warn(problem);
+    return Optional.empty();
   }
 
   private AgentSlot takeSlot(Path directory) {
@@ -145,9 +168,9 @@ public final class AgentProgram extends Program {
     }
   }
 
-  private Optional<PrivacyDemand> demand(Consent given) {
+  private Terms.Peers peers() {
     if (privacy == Demand.any) {
-      return Optional.empty();
+      return new Terms.Anybody();
     }
     if (runs.isEmpty() || partners == null) {
       throw UserError.badInput(
@@ -156,15 +179,13 @@ public final class AgentProgram extends Program {
     }
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
-    return Optional.of(new PrivacyDemand(new ConsentPolicy(given, Agreements.to(known)), keepers));
+    return Terms.Listed.of(known, known.size(), keepers);
   }
 
   @Override
-  protected AgentService start(Log log, MeterRegistry meters) {
+  protected Service start(Log log, MeterRegistry meters) {
     SharedDevice device = SharedDevice.forOneAgent();
-    AgentService agent =
-        new AgentService(log, identity, runs, this::dataFor, device, speed, meters);
-    agent.start();
-    return agent;
+    AgentService agent = new AgentService(log, identity, runs, own, device, speed, meters);
+    return RollbackDetector.guard(agent, identity.consent(), log);
   }
 }

@@ -1,12 +1,11 @@
 package io.coppice.agent;
 
-import io.coppice.run.AgentData;
+import io.coppice.consent.PartnerData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
 import io.coppice.service.Supervised;
 import java.util.Optional;
-import java.util.function.Supplier;
 
 /**
  * An {@link EdgeAgent} in its own thread. A device whose link breaks comes back by itself; one that
@@ -21,7 +20,7 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
       Log log,
       RunDefinition run,
       AgentIdentity identity,
-      Supplier<AgentData> data,
+      PartnerData data,
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {

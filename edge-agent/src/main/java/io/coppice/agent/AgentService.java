@@ -1,8 +1,7 @@
 package io.coppice.agent;
 
-import io.coppice.run.AgentData;
+import io.coppice.consent.PartnerData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.service.Health;
@@ -18,7 +17,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,7 +34,7 @@ public final class AgentService extends RunService {
 
   private final AgentIdentity identity;
   private final List<String> wanted;
-  private final Function<RunDefinition, AgentData> data;
+  private final PartnerData data;
   private final SharedDevice device;
   private final DeviceLink link;
   private final MeterRegistry registry;
@@ -58,7 +56,7 @@ public final class AgentService extends RunService {
       Log log,
       AgentIdentity identity,
       List<String> wanted,
-      Function<RunDefinition, AgentData> data,
+      PartnerData data,
       SharedDevice device,
       DeviceLink link,
       MeterRegistry registry) {
@@ -78,7 +76,7 @@ public final class AgentService extends RunService {
           wanted.stream()
               .anyMatch(
                   id ->
-                      Statistics.precedes(run, id)
+                      run.precedes(id)
                           && !wasFinished(run)
                           && isOnlyAttempt(run, id, log.runs(), this::endedEmpty));
       return wanted.contains(run.id()) || isPart ? List.of(runner(run)) : List.of();
@@ -104,7 +102,7 @@ public final class AgentService extends RunService {
       Predicate<RunDefinition> endedEmpty) {
     return all.stream().noneMatch(run -> run.id().equals(training))
         && all.stream()
-            .filter(run -> Statistics.precedes(run, training) && !run.id().equals(statistics.id()))
+            .filter(run -> run.precedes(training) && !run.id().equals(statistics.id()))
             .allMatch(endedEmpty);
   }
 
@@ -118,8 +116,7 @@ public final class AgentService extends RunService {
 
   private AgentRunner runner(RunDefinition run) {
     AgentMetrics metrics = new AgentMetrics(registry, identity.agentId(), run.id());
-    AgentRunner runner =
-        new AgentRunner(log, run, identity, () -> data.apply(run), device, link, metrics);
+    AgentRunner runner = new AgentRunner(log, run, identity, data, device, link, metrics);
     runners.put(run.id(), runner);
     return runner;
   }

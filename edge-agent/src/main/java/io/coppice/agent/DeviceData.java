@@ -37,6 +37,10 @@ final class DeviceData {
   @Option(names = "--partition-seed", paramLabel = "N", defaultValue = "0")
   private long seed;
 
+  Path path() {
+    return data;
+  }
+
   int partitionCount() {
     return count;
   }

@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
-import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PartnerData;
+import io.coppice.consent.RunFacts;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
@@ -58,7 +59,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
-import java.util.function.Supplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -91,7 +91,7 @@ public final class EdgeAgent extends Supervised.Work {
   private final Log log;
   private final RunDefinition run;
   private final AgentIdentity identity;
-  private final Supplier<AgentData> ownData;
+  private final PartnerData ownData;
   private final SharedDevice device;
   private final DeviceLink link;
   private final AgentMetrics metrics;
@@ -150,7 +150,7 @@ public final class EdgeAgent extends Supervised.Work {
       Log log,
       RunDefinition run,
       AgentIdentity identity,
-      Supplier<AgentData> data,
+      PartnerData data,
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {
@@ -305,29 +305,12 @@ public final class EdgeAgent extends Supervised.Work {
    * Comes before the first write: a writer with this id would fence the agent that it belongs to.
    */
   private void checkAdmission(RunState state) throws InterruptedException {
-    if (identity.demand().isPresent()) {
-      PrivacyDemand demand = identity.demand().get();
-      refuseIf(AbsenceReason.PRIVACY, demand.refusal(run.definition()));
-      demand.owner().toRun(log, run).ifPresent(EdgeAgent::refuse);
-    } else {
-      refuseIf(AbsenceReason.CONSENT, identity.consent().refusal(run.definition()));
-    }
+    identity.consent().decideStart(log, run).enforce();
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
-    identity.budget().ifPresent(budget -> budget.checkDifferentialPrivacy(run));
   }
 
-  private boolean hasEnded(String runId) {
-    return log.find(Optional.of(runId)).map(other -> log.state(other).isOver()).orElse(true);
-  }
-
-  private static void refuse(ConsentPolicy.Objection objection) {
-    throw new RefusedException(objection.reason(), objection.sentence());
-  }
-
-  private static void refuseIf(AbsenceReason reason, Optional<String> refused) {
-    if (refused.isPresent()) {
-      throw new RefusedException(reason, refused.get());
-    }
+  private void checkConsent(RunFacts step) {
+    identity.consent().decide(run, step).enforce();
   }
 
   private void refuseIf(Optional<Fault> fault) {
@@ -336,18 +319,13 @@ public final class EdgeAgent extends Supervised.Work {
     }
   }
 
-  private AgentData fittingData() {
+  private AgentData fittingData() throws InterruptedException {
     try {
-      AgentData own = ownData.get();
-      // Not sooner: a run that waits for the owner would keep the budget from others.
-      identity.budget().ifPresent(budget -> budget.reserve(run, this::hasEnded));
+      identity.consent().decideData(log, run, ownData.schemaFor(run)).enforce();
+      AgentData own = ownData.samplesFor(run);
       // The run's classes may leave out all but a few.
       AgentData fitted =
-          run.algorithm()
-              .prepare(
-                  run,
-                  own,
-                  people -> refuseIf(AbsenceReason.SAMPLES, identity.consent().refusal(people)));
+          run.algorithm().prepare(run, own, people -> checkConsent(new RunFacts.Cohort(people)));
       if (run.hasDifferentialPrivacy()) {
 
         LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
@@ -579,10 +557,7 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void submit(ClientUpdate update) throws InterruptedException {
-    identity.demand().flatMap(demand -> demand.owner().toUpdate(run)).ifPresent(EdgeAgent::refuse);
-    if (run.hasDifferentialPrivacy()) {
-      identity.budget().ifPresent(budget -> budget.spend(run, keepers, update.round()));
-    }
+    checkConsent(new RunFacts.Update(update.round(), keepers));
     UpdateRecords records = records(update);
     long before = writer.bytesWritten();
     writer.beginUpdate(update.round(), () -> stopped);

@@ -6,7 +6,6 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
@@ -92,7 +91,7 @@ public final class RunArchiver {
     }
     List<String> exported = new ArrayList<>();
     for (RunView one : all) {
-      boolean isPart = Statistics.precedes(one.run(), runId) && one.finished().isPresent();
+      boolean isPart = one.run().precedes(runId) && one.finished().isPresent();
       if ((isPart || one.run().equals(run)) && !Files.exists(receipt(one))) {
         export(one);
         exported.add(one.run().id());

@@ -75,7 +75,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
     List<RunDefinition> all = log.runs();
     Set<String> ids = all.stream().map(RunDefinition::id).collect(Collectors.toSet());
     for (RunDefinition run : all.reversed()) {
-      if (Statistics.precedes(run, training)
+      if (run.precedes(training)
           && !lost.contains(run.id())
           && wanted
               .setRunId(run.id())

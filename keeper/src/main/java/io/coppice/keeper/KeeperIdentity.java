@@ -11,4 +11,4 @@ import java.security.KeyPair;
  * @param verifies whether the keeper recomputes the whole log. If not, it takes aggregates and
  *     masks as they are, and the operator could give agents a crafted model
  */
-public record KeeperIdentity(String name, KeyPair key, ConsentPolicy owner, boolean verifies) {}
+public record KeeperIdentity(String name, KeyPair key, ConsentPolicy consent, boolean verifies) {}

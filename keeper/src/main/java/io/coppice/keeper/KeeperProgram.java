@@ -1,22 +1,28 @@
 package io.coppice.keeper;
 
-import io.coppice.consent.Agreements;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.DefinitionOption;
+import io.coppice.consent.PartnerHome;
+import io.coppice.consent.RollbackDetector;
+import io.coppice.consent.Terms;
 import io.coppice.run.log.Log;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
-import io.coppice.service.ConsentOption;
 import io.coppice.service.Program;
+import io.coppice.service.Service;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.KeyPair;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -43,7 +49,7 @@ public final class KeeperProgram extends Program {
   @Option(names = "--verify", paramLabel = "true|false", arity = "1", defaultValue = "true")
   private boolean verify;
 
-  @Mixin private ConsentOption consent;
+  @Mixin private DefinitionOption consent;
 
   private KeeperIdentity identity;
 
@@ -57,9 +63,21 @@ public final class KeeperProgram extends Program {
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
     UserError.checkAtLeast("--quorum", quorum, Settings.LEAST_PARTNERS);
-    Agreements agreed = Agreements.to(known, quorum == null ? known.size() : quorum);
+    Terms.Listed listed = Terms.Listed.of(known, quorum == null ? known.size() : quorum, List.of());
+    Terms terms =
+        new Terms(
+            listed,
+            false,
+            Terms.Weights.VERIFIED,
+            consent.read(),
+            DisclosureLimits.LEAST_SAMPLES,
+            Optional.empty(),
+            Optional.empty());
     lock = lock();
-    identity = new KeeperIdentity(partner, key, new ConsentPolicy(consent.read(), agreed), verify);
+    PartnerHome home = new PartnerHome(partner, directory, keyFile);
+    identity =
+        new KeeperIdentity(
+            partner, key, ConsentPolicy.of(terms, Optional.of(home), Optional.empty()), verify);
   }
 
   /** With two memories, two keepers could publish two sums of a round. */
@@ -79,9 +97,8 @@ public final class KeeperProgram extends Program {
   }
 
   @Override
-  protected KeeperService start(Log log, MeterRegistry meters) {
+  protected Service start(Log log, MeterRegistry meters) {
     KeeperService keeper = new KeeperService(log, identity, directory, meters);
-    keeper.start();
-    return keeper;
+    return RollbackDetector.guard(keeper, identity.consent(), log);
   }
 }

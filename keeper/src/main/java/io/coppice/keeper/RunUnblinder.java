@@ -1,8 +1,8 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.LiveVerifier;
-import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.ConsentPolicy.Objection;
+import io.coppice.consent.Decision.Objection;
+import io.coppice.consent.RunFacts;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
@@ -99,7 +99,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
     this.identity = identity;
     this.file = file;
     this.meters = meters;
-    this.checks = new RoundChecks(run, identity.owner()::knows);
+    this.checks = new RoundChecks(run, identity.consent()::knows);
   }
 
   /** Why a sum stays blinded, in one sentence; empty while all is well. */
@@ -165,17 +165,13 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
     }
   }
 
+  private Optional<Objection> objectionTo(RunFacts step) {
+    return identity.consent().decide(run, step).objection();
+  }
+
   private void act() throws InterruptedException {
     if (!mayResume) {
-      question =
-          identity
-              .owner()
-              .fromMemory(run)
-              .or(
-                  () ->
-                      KeeperMemory.hasEnded(file)
-                          ? Optional.of(ConsentPolicy.wentBack(run))
-                          : Optional.empty());
+      question = objectionTo(new RunFacts.Resume(KeeperMemory.hasEnded(file)));
       if (question.isPresent()) {
         return;
       }
@@ -221,7 +217,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
   private void join() throws InterruptedException {
     if (memory == null) {
       boolean hasWaited = question.isPresent();
-      question = identity.owner().toRun(log, run);
+      question = identity.consent().decideStart(log, run).objection();
       if (hasWaited && question.isPresent()) {
         return; // the owner may take days; the vouchers are checked again after the answer
       }
@@ -251,7 +247,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
           "it was unblinded before with other contributors");
       return;
     }
-    question = identity.owner().toSum(run, checks.partners(named));
+    question = objectionTo(new RunFacts.Sum(checks.partners(named)));
     if (question.isPresent()) {
       return;
     }

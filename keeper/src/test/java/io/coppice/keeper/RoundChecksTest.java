@@ -2,7 +2,6 @@ package io.coppice.keeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.consent.Agreements;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.CloseReason;
@@ -70,7 +69,7 @@ class RoundChecksTest {
   private String refusal(RunDefinition run, Map<String, ByteBuffer> known) {
     ContributorsNamed named =
         new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
-    return new RoundChecks(run, Agreements.to(known)::knows)
+    return new RoundChecks(run, one -> one.getPublicKey().equals(known.get(one.getName())))
         .refusal(named, submissions, START)
         .orElse("");
   }

@@ -5,31 +5,35 @@ import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
-import io.coppice.agent.PrivacyDemand;
 import io.coppice.agent.SharedDevice;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
-import io.coppice.consent.PartnerSets;
-import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.partner.models.LabelCheck;
 import io.coppice.partner.models.LocalBaseline;
+import io.coppice.partner.models.ModelStore;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Voucher;
+import io.coppice.run.relay.Invitation;
+import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
-import io.coppice.service.StopSignal;
+import io.coppice.schemas.LockFile;
+import io.coppice.service.Chores;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDate;
 import java.time.ZoneId;
@@ -39,131 +43,330 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.slf4j.Logger;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.apache.kafka.common.utils.Utils;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** A partner's agent and keeper in this process, and the chores that keep them going for years. */
+/**
+ * One partner of a coalition in this process: agent, keeper, consent and models. It is what {@code
+ * coppice join} runs, and the two can use the same directory in turn. Thread-safe.
+ *
+ * {@snippet :
+ * try (PartnerNode node =
+ *     PartnerNode.builder(invitation, directory).data(patients).approver(approver).start()) {
+ *   Path model = node.awaitModel("tumours-1");
+ * }
+ * }
+ */
 public final class PartnerNode implements AutoCloseable {
 
-  /** The file with the newest lines that were told, for people who do not see a service. */
-  public static final String NEWS = "news.txt";
-
   private static final int NEWS_LINES = 12;
-  private static final Logger LOG = LoggerFactory.getLogger(PartnerNode.class);
+  private static final Duration LOOK = Duration.ofMillis(500);
 
-  /** A thread for each, because one may wait for a person or the relay for days. */
-  private final ScheduledExecutorService chores =
-      Executors.newScheduledThreadPool(6, Thread.ofPlatform().daemon().factory());
-
+  private final Chores chores = new Chores(this::complain);
   private final SharedDevice device = SharedDevice.forOneAgent();
+  private final CountDownLatch ended = new CountDownLatch(1);
   private final PartnerHome home;
-  private final Log log;
-  private final RelayTransport relay;
+  private final Consumer<PartnerEvent> listener;
+  private final LockFile lock;
   private final LocalDataSource data;
-  private final PrintWriter out;
+  private final Supplier<Log> connection;
+  private final Log log;
+  private final ConsentPolicy consent;
+  private final Questions questions;
   private final AgentService agent;
   private final KeeperService keeper;
   private final LocalBaseline baseline;
 
-  /** What questions follow from, as of the last time that they were asked. */
-  private List<?> askedAbout = List.of();
-
-  /** The relay's partners, and the count of news when it listed them. */
-  private List<String> invited = List.of();
-
-  private long invitedAt = -1;
+  /** Null until the partner takes part. */
+  private volatile @Nullable RollbackDetector detector;
 
   /** Why the relay no longer takes this partner; null while it does. */
-  private volatile RelayException dismissal;
+  private volatile @Nullable RelayException dismissal;
 
-  public PartnerNode(PartnerHome home, Log log, LocalDataSource data, PrintWriter out) {
-    this.home = home;
-    this.log = log;
-    this.data = data;
-    this.out = out;
-    relay = RelayTransport.of(log.cluster());
-    relay.onLinkNote(out::println);
-    ConsentPolicy owner = new ConsentPolicy(home.consent(), new PartnerSets(home));
+  /** Prepares a {@link PartnerNode}. Not thread-safe. */
+  public static final class Builder {
+
+    private final Invitation invitation;
+    private final PartnerHome home;
+    private Optional<Path> data = Optional.empty();
+    private Optional<String> proxy = Optional.empty();
+    private Optional<String> maxEpsilon = Optional.empty();
+    private Approver approver = Approver.NOBODY;
+    private Consumer<PartnerEvent> listener =
+        event -> LoggerFactory.getLogger(PartnerNode.class).info(event.text());
+
+    private Builder(Invitation invitation, Path directory) {
+      this.invitation = invitation;
+      this.home = new PartnerHome(invitation.partner(), directory);
+    }
+
+    /**
+     * A file or directory, which is read again when it changes. Default: that of the last start.
+     */
+    public Builder data(Path path) {
+      data = Optional.of(path);
+      return this;
+    }
+
+    /** Who answers for the owner. The first start in a directory needs one. */
+    public Builder approver(Approver owner) {
+      approver = owner;
+      return this;
+    }
+
+    /**
+     * Gets the events one at a time, from any thread, and must not block. Default: they are logged.
+     */
+    public Builder listener(Consumer<PartnerEvent> events) {
+      listener = events;
+      return this;
+    }
+
+    /**
+     * Such as {@code http://user:password@proxy:3128}. It is remembered until {@code none} is
+     * given.
+     */
+    public Builder proxy(String url) {
+      proxy = Optional.of(url);
+      return this;
+    }
+
+    /**
+     * Limits what all runs with differential privacy together reveal about one person. It is
+     * remembered.
+     *
+     * @param limit such as {@code 8} or {@code none}; {@code 8 always} also refuses runs without
+     *     noise
+     * @throws IllegalArgumentException for any other text
+     */
+    public Builder maxEpsilon(String limit) {
+      Budget.Limit.parse(limit);
+      maxEpsilon = Optional.of(limit);
+      return this;
+    }
+
+    /**
+     * Reads the data, waits for the relay, and takes part until it is closed. The first start also
+     * waits for the other partners and for the approver.
+     *
+     * @throws UserError if data or directory are unusable, the directory is in use, or the owner
+     *     does not agree
+     */
+    public PartnerNode start() throws InterruptedException {
+      PartnerNode node = open();
+      node.takePart();
+      return node;
+    }
+
+    /**
+     * Asks the open questions, and takes part in nothing. A partner that runs in the same directory
+     * finds the answers there. Otherwise it waits and fails like {@link #start}.
+     *
+     * @return whether a run or a newcomer needed an answer
+     */
+    public boolean answerQuestions() throws InterruptedException {
+      if (home.hasConsented() && home.isInUse()) {
+        maxEpsilon.ifPresent(home::rememberLimit);
+        Log log = Log.of(home.member(invitation, proxy).cluster());
+        Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
+        return new Questions(home, log, approver, say).askAbout(log.runs());
+      }
+      try (PartnerNode node = open()) {
+        return node.questions.askAbout(node.log.runs());
+      }
+    }
+
+    private PartnerNode open() throws InterruptedException {
+      if (home.prepare()) {
+        listener.accept(
+            new PartnerEvent.Notice(
+                "Other users can no longer read %s, because its models and cached sums can show rows."
+                    .formatted(home.directory())));
+      }
+      LockFile lock =
+          home.lock()
+              .orElseThrow(
+                  () ->
+                      UserError.failed(
+                          "Partner %s is running already, in %s: stop it first.",
+                          home.partner(), home.directory()));
+      try {
+        return new PartnerNode(this, lock);
+      } catch (InterruptedException | RuntimeException e) {
+        Utils.closeQuietly(lock, "the directory's lock");
+        throw e;
+      }
+    }
+  }
+
+  /**
+   * @param invitation the file from the operator
+   * @param directory keeps key, answers and models; it is created, and closed to other users
+   * @throws UserError if the file is no invitation
+   */
+  public static Builder builder(Path invitation, Path directory) {
+    return new Builder(Invitation.read(invitation), directory);
+  }
+
+  private PartnerNode(Builder given, LockFile lock) throws InterruptedException {
+    this.lock = lock;
+    home = given.home;
+    listener = given.listener;
+    given.maxEpsilon.ifPresent(home::rememberLimit);
+    Path path =
+        given
+            .data
+            .or(home::data)
+            .orElseThrow(
+                () -> UserError.badInput("--data is missing: name your file or directory."));
+    data = UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
+    home.remember(path);
+
+    Invitation invitation = given.invitation;
+    Membership member = home.member(invitation, given.proxy);
+    connection = () -> home.connect(invitation, member);
+    log = connect();
+    questions = new Questions(home, log, given.approver, this::mention);
+    questions.askFirst();
+
+    consent = new ConsentPolicy(home, false, this::say);
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
         new KeeperService(
             log,
-            new KeeperIdentity(home.partner(), home.key(), owner, true),
+            new KeeperIdentity(home.partner(), home.key(), consent, true),
             home.keeperDirectory(),
             meters);
     AgentIdentity identity =
-        new AgentIdentity(
-            Voucher.agentOf(home.partner()),
-            AgentKey.in(home.keyFile()),
-            home.consent(),
-            Optional.of(new PrivacyDemand(owner, List.of())),
-            Optional.of(new Budget(home.file("budget.txt"), home::limit)));
+        new AgentIdentity(Voucher.agentOf(home.partner()), AgentKey.in(home.keyFile()), consent);
     agent =
         new AgentService(
-            log, identity, List.of(), this::dataFor, device, DeviceLink.ofSpeed("100mbit"), meters);
+            log, identity, List.of(), new RunData(), device, DeviceLink.ofSpeed("100mbit"), meters);
     baseline = new LocalBaseline(home, log, device, this::say);
+    baseline.onNewSamples(data.newest());
   }
 
-  private AgentData dataFor(RunDefinition run) {
-    try {
-      if (data.refreshFor(run.id(), this::say)) { // the next look may be minutes away
-        onNewData(List.of(run.id()));
+  private Log connect() throws InterruptedException {
+    for (Set<String> told = new HashSet<>(); ; Thread.sleep(Duration.ofSeconds(1))) {
+      try {
+        return connection.get();
+      } catch (UserError missing) {
+        if (!missing.mayCome()) {
+          throw missing;
+        }
+        if (told.add(missing.getMessage())) {
+          mention(missing.getMessage() + " Waiting ...");
+        }
       }
-      new PreprocessingConsent(home)
-          .recompute(run, log)
-          .ifPresent(statistics -> data.adoptReading(run, statistics, this::say));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new CancellationException("The agent is stopping.");
     }
-    data.checkReading(run, this::say);
-    run.continuesFrom()
-        .flatMap(from -> log.find(Optional.of(from.getRun())))
-        .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
-        .ifPresent(this::say);
-    return run.hasDifferentialPrivacy()
-        ? data.withNoise(run.id(), PrivacyGuarantee.of(run, log::runs).promise(), this::say)
-        : data.of(run, this::say);
+  }
+
+  private void takePart() {
+    RelayTransport.of(log.cluster()).onLinkNote(this::mention);
+    chores.every(LOOK, new Watch());
+    chores.every(Duration.ofSeconds(2), new Asking());
+    chores.every(Duration.ofHours(1), this::renewVoucher);
+    chores.every(data.interval(), this::takeNewData);
+    chores.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
+    detector = new RollbackDetector(consent, log, this::say, this::startOver);
+  }
+
+  private void startOver() {
+    keeper.startOver();
+    agent.startOver();
   }
 
   /**
-   * Takes part, and tells what happens, until it is stopped.
+   * Waits until a run has ended, and its model is checked and stored. The run need not exist yet.
    *
-   * @param renewal gives the relay a new voucher
+   * @return the ONNX file
+   * @throws UserError if the run gives this partner no model, or the partner ends before
    */
-  public void run(Questions questions, Runnable renewal, StopSignal stop)
-      throws InterruptedException {
-    List<?> answers = answers();
-    Set<String> open = Set.of();
-    baseline.onNewSamples(data.newest());
-
-    new PreprocessingConsent(home).adoptEarlier(log);
-    RollbackDetector memory = new RollbackDetector(home, log, this::say);
-    every(Duration.ofMillis(500), () -> memory.look(this::startOver));
-    every(Duration.ofSeconds(1), () -> relay.awaitNews(chores::isShutdown));
-    every(Duration.ofHours(1), renewal);
-    every(Duration.ofSeconds(2), () -> ask(questions, renewal));
-    every(data.interval(), this::takeNewData);
-    every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
-    Set<String> told = Set.of();
-
-    while (!stop.await(Duration.ofMillis(500))) {
-      if (dismissal != null) {
-        throw dismissal;
+  public Path awaitModel(String runId) throws InterruptedException {
+    UserError.checkName("The run", runId);
+    while (home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
+      if (awaitEnd(LOOK)) {
+        throw UserError.failed("The partner was closed before run %s gave a model.", runId);
       }
-      Set<String> now = new LinkedHashSet<>(agent.faults());
-      now.addAll(keeper.faults());
-      now.addAll(agent.slowness());
-      device.memory().open().forEach((run, mb) -> now.add(run + " needs about " + mb + " MB"));
-      agent.phases().forEach((run, phase) -> text(phase).ifPresent(t -> now.add(run + " " + t)));
-      now.stream().filter(Predicate.not(told::contains)).forEach(this::say);
+    }
+    Path file = new ModelStore(home).file(runId);
+    if (Files.notExists(file)) {
+      throw UserError.failed(
+          "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
+    }
+    return file;
+  }
+
+  /**
+   * Waits until this partner is closed, and returns whether it is.
+   *
+   * @throws UserError if the operator has withdrawn its invitation
+   */
+  public boolean awaitEnd(Duration atMost) throws InterruptedException {
+    boolean hasEnded = ended.await(atMost.toMillis(), TimeUnit.MILLISECONDS);
+    RelayException why = dismissal;
+    if (why != null) {
+      throw UserError.failed(why, "%s", why.getMessage());
+    }
+    return hasEnded;
+  }
+
+  /** Stops all work, and releases the directory. A later start resumes the unfinished runs. */
+  @Override
+  public void close() {
+    chores.close();
+    agent.close();
+    keeper.close();
+    Utils.closeQuietly(detector, "the rollback detector");
+    Utils.closeQuietly(lock, "the directory's lock");
+    ended.countDown();
+  }
+
+  /** The owner's files, with what it should know before a run uses them. */
+  private final class RunData implements PartnerData {
+
+    @Override
+    public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
+      if (data.refreshFor(run.id())) { // the next look may be minutes away
+        onNewData(List.of(run.id()));
+      }
+      return Optional.of(data.schema());
+    }
+
+    @Override
+    public AgentData samplesFor(RunDefinition run) {
+      run.continuesFrom()
+          .flatMap(from -> log.find(Optional.of(from.getRun())))
+          .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
+          .ifPresent(PartnerNode.this::say);
+      if (run.hasDifferentialPrivacy()) {
+        List<String> promise = PrivacyGuarantee.of(run, log::runs).promise();
+        say("Run " + run.id() + " has differential privacy. " + String.join(" ", promise));
+      }
+      return data.samplesFor(run);
+    }
+  }
+
+  /** Tells what is new about the runs, and lets the agent reconsider them after an answer. */
+  private final class Watch implements Runnable {
+
+    private Object answers = consent.answers();
+    private Set<String> open = Set.of();
+    private Set<PartnerEvent> told = Set.of();
+
+    @Override
+    public void run() {
+      Set<PartnerEvent> now = situation();
+      now.stream().filter(Predicate.not(told::contains)).forEach(PartnerNode.this::tell);
       told = now;
-      List<?> newest = answers();
+      Object newest = consent.answers();
       Set<String> stillOpen = openRuns();
       // A run that ends early gives back a part of the budget.
       boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
@@ -176,6 +379,28 @@ public final class PartnerNode implements AutoCloseable {
     }
   }
 
+  private Set<PartnerEvent> situation() {
+    Set<PartnerEvent> now = new LinkedHashSet<>();
+    Stream.of(agent.faults(), keeper.faults(), agent.slowness())
+        .flatMap(List::stream)
+        .forEach(line -> now.add(new PartnerEvent.Problem(line)));
+    device
+        .memory()
+        .open()
+        .forEach((run, mb) -> now.add(new PartnerEvent.Notice(run + " needs about " + mb + " MB")));
+    agent.phases().forEach((run, phase) -> event(run, phase).ifPresent(now::add));
+    return now;
+  }
+
+  private static Optional<PartnerEvent> event(String run, EdgeAgent.Phase phase) {
+    return switch (phase) {
+      case MEASURING, CATCHING_UP -> Optional.of(new PartnerEvent.Joined(run));
+      case WAITING_FOR_ROUND, TRAINING -> Optional.of(new PartnerEvent.Training(run));
+      case FINISHED -> Optional.of(new PartnerEvent.Finished(run));
+      case WAITING_FOR_RUN, STOPPED, REFUSED -> Optional.empty();
+    };
+  }
+
   /** Also those that have no keeper of this partner, or wait for an answer. */
   private Set<String> openRuns() {
     var phases = agent.phases();
@@ -185,65 +410,50 @@ public final class PartnerNode implements AutoCloseable {
     return open;
   }
 
-  private void startOver() {
-    keeper.startOver();
-    agent.startOver();
-  }
+  /** Looks for questions only when something has changed, because that takes several requests. */
+  private final class Asking implements Runnable {
 
-  private List<?> answers() {
-    return List.of(
-        new PartnerSets(home).answers(), home.limit(), new PreprocessingConsent(home).answers());
-  }
+    private List<?> askedAbout = List.of();
 
-  /** Repeats a chore. A failure is told once, until the chore succeeds again. */
-  private void every(Duration pause, Runnable chore) {
-    Set<String> told = new HashSet<>();
-    Runnable guarded =
-        () -> {
-          try {
-            chore.run();
-            told.clear();
-          } catch (RuntimeException | OutOfMemoryError e) {
-            if (dismissal == null && told.add(UserError.sentence(e))) {
-              LOG.warn("a chore has failed", e);
-              say(UserError.sentence(e));
-            }
-          }
-        };
-    var _ =
-        chores.scheduleWithFixedDelay(
-            guarded, pause.toMillis(), pause.toMillis(), TimeUnit.MILLISECONDS);
-  }
+    /** The relay's partners, and the count of news when it listed them. */
+    private List<String> invited = List.of();
 
-  private void ask(Questions questions, Runnable renewal) {
-    try {
-      Set<String> open = openRuns();
-      long news = relay.news();
-      if (news != invitedAt) {
-        invited = questions.invited();
-        invitedAt = news;
+    private long invitedAt = -1;
+
+    @Override
+    public void run() {
+      try {
+        Set<String> open = openRuns();
+        long news = RelayTransport.of(log.cluster()).news();
+        if (news != invitedAt) {
+          invited = questions.invited();
+          invitedAt = news;
+        }
+        List<?> now = List.of(invited, keeper.faults(), agent.faults(), open);
+        if (!now.equals(askedAbout)) {
+          questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
+          askedAbout = now;
+        }
+      } catch (RelayException e) {
+        renewVoucher(); // shows whether this partner is still invited
       }
-      List<?> now = List.of(invited, keeper.faults(), agent.faults(), open);
-      if (!now.equals(askedAbout)) {
-        questions.askAbout(log.runs().stream().filter(run -> open.contains(run.id())).toList());
-        askedAbout = now;
-      }
-    } catch (RelayException e) {
-      checkStillInvited(renewal);
     }
   }
 
-  private void checkStillInvited(Runnable renewal) {
+  private void renewVoucher() {
     try {
-      renewal.run();
+      var _ = connection.get();
     } catch (RelayException e) {
-      dismissal = e.status() == 403 ? e : null;
-      throw e;
+      if (e.status() != 403) {
+        throw e;
+      }
+      dismissal = e;
+      ended.countDown();
     }
   }
 
   private void takeNewData() {
-    if (data.refresh(this::say)) {
+    if (data.refresh()) {
       onNewData(List.of());
     }
   }
@@ -253,27 +463,30 @@ public final class PartnerNode implements AutoCloseable {
     agent.rejoin(upToDate);
   }
 
-  private synchronized void say(String line) {
-    out.println(line);
-    List<String> news = new ArrayList<>(home.lines(NEWS));
-    news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + line);
-    home.write(
-        NEWS, "What happened last.", news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
+  private void say(String line) {
+    tell(new PartnerEvent.Notice(line));
   }
 
-  private static Optional<String> text(EdgeAgent.Phase phase) {
-    return switch (phase) {
-      case MEASURING, CATCHING_UP -> Optional.of("is joined");
-      case WAITING_FOR_ROUND, TRAINING -> Optional.of("uses your data");
-      case FINISHED -> Optional.of("is finished");
-      case WAITING_FOR_RUN, STOPPED, REFUSED -> Optional.empty();
-    };
+  private void complain(String line) {
+    if (dismissal == null) {
+      tell(new PartnerEvent.Problem(line));
+    }
   }
 
-  @Override
-  public void close() {
-    chores.shutdown();
-    agent.close();
-    keeper.close();
+  /** Tells something that matters only now, and so stays out of the news. */
+  private synchronized void mention(String line) {
+    listener.accept(new PartnerEvent.Notice(line));
+  }
+
+  private synchronized void tell(PartnerEvent event) {
+    listener.accept(event);
+    if (detector != null) { // what each start tells would push out the real news
+      List<String> news = new ArrayList<>(home.lines(PartnerHome.NEWS));
+      news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + event.text());
+      home.write(
+          PartnerHome.NEWS,
+          "What happened last.",
+          news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
+    }
   }
 }

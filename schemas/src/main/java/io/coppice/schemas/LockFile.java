@@ -7,6 +7,8 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -16,6 +18,9 @@ import java.util.Optional;
 public final class LockFile implements Closeable {
 
   /** Must stay open: closing any channel of the file releases the lock. */
+  /** Closing a second channel to a file would release this process's lock on it. */
+  private static final Map<Path, FileChannel> HELD = new HashMap<>();
+
   private final FileChannel channel;
 
   private LockFile(FileChannel channel) {
@@ -28,16 +33,24 @@ public final class LockFile implements Closeable {
    * @return empty if another process has it, or this one
    * @throws IOException if the file cannot be written
    */
-  public static Optional<LockFile> take(Path file) throws IOException {
-    Files.createDirectories(file.toAbsolutePath().getParent());
+  public static synchronized Optional<LockFile> take(Path file) throws IOException {
+    Path real =
+        Files.createDirectories(file.toAbsolutePath().getParent())
+            .toRealPath()
+            .resolve(file.getFileName());
+    HELD.values().removeIf(held -> !held.isOpen());
+    if (HELD.containsKey(real)) {
+      return Optional.empty();
+    }
     FileChannel channel =
         FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     try {
       if (channel.tryLock() != null) {
+        HELD.put(real, channel);
         return Optional.of(new LockFile(channel));
       }
     } catch (OverlappingFileLockException e) {
-      // This process has it.
+      // This process has it under another name.
     } catch (IOException e) {
       channel.close();
       throw e;

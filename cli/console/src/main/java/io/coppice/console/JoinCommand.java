@@ -1,20 +1,19 @@
 package io.coppice.console;
 
-import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.BootService;
+import io.coppice.console.join.TerminalApprover;
 import io.coppice.partner.PartnerNode;
-import io.coppice.partner.Questions;
-import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
-import io.coppice.run.relay.Membership;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.LockFile;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -50,8 +49,8 @@ final class JoinCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
 
-    Invitation invitation =
-        Invitation.read(invitationFile != null ? invitationFile : onlyInvitation());
+    Path file = invitationFile != null ? invitationFile : onlyInvitation();
+    Invitation invitation = Invitation.read(file);
     PartnerHome home =
         new PartnerHome(
             invitation.partner(),
@@ -64,45 +63,48 @@ final class JoinCommand extends Subcommand {
       out.println("If the others continue without you, sums can show what you added on average.");
       return;
     }
-    Membership usual = home.member(invitation, Optional.ofNullable(proxy));
-    Membership member = installsService ? usual.withProxyInUse() : usual;
-    Optional<LockFile> lock = home.lock();
-    if (maxEpsilon != null) {
-      UserError.reading("--max-epsilon", () -> home.rememberLimit(maxEpsilon));
-    }
-    if (lock.isEmpty()) {
-      answerForService(home, member);
+    PartnerNode.Builder partner = configure(PartnerNode.builder(file, home.directory()));
+    home.checkVersion();
+    if (home.isInUse()) {
+      answerForService(home, partner);
       return;
     }
-    try (LockFile _ = lock.get()) {
-      Path path =
-          Optional.ofNullable(dataPath)
-              .or(home::data)
-              .orElseThrow(
-                  () -> UserError.badInput("--data is missing: name your file or directory."));
-      LocalDataSource data =
-          UserError.reading("--data", () -> new LocalDataSource(home, path, out::println));
-      home.remember(path);
-      LogFile.open(home.file("coppice.log"));
-      Log log;
-      try (StopSignal stop = new StopSignal()) {
-        log = stop.untilThere(out, () -> home.connect(invitation, member));
-      }
-      Questions questions = new Questions(home, log, out);
-      questions.askFirst();
-      if (!installsService) {
-        try (StopSignal stop = new StopSignal();
-            PartnerNode taking = new PartnerNode(home, log, data, out)) {
-          out.printf(
-              "%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
-          taking.run(questions, () -> home.connect(invitation, member), stop);
-        }
-        return;
-      }
-      questions.askAbout(log.runs());
+    LogFile.open(home.file("coppice.log"));
+    if (installsService) {
+      // A service does not inherit this environment.
+      home.member(invitation, Optional.ofNullable(proxy))
+          .withProxyInUse()
+          .proxy()
+          .ifPresent(partner::proxy);
+      partner.answerQuestions();
+      out.printf(
+          "The service is running, and starts at boot. %s shows what it does.%n",
+          service.install());
+    } else {
+      untilStopped(partner.start());
     }
-    out.printf(
-        "The service is running, and starts at boot. %s shows what it does.%n", service.install());
+  }
+
+  private PartnerNode.Builder configure(PartnerNode.Builder partner) {
+    Optional.ofNullable(dataPath).ifPresent(partner::data);
+    Optional.ofNullable(proxy).ifPresent(partner::proxy);
+    if (maxEpsilon != null) {
+      UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
+    }
+    return partner
+        .approver(
+            new TerminalApprover(new InputStreamReader(System.in, Charset.defaultCharset()), out))
+        .listener(event -> out.println(event.text()));
+  }
+
+  private void untilStopped(PartnerNode node) throws InterruptedException {
+    try (StopSignal stop = new StopSignal();
+        node) {
+      out.printf("%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
+      while (!stop.isGiven()) {
+        node.awaitEnd(Duration.ofMillis(200));
+      }
+    }
   }
 
   /** The copy in the directory of the only partner here. */
@@ -119,7 +121,8 @@ final class JoinCommand extends Subcommand {
   }
 
   /** Another process takes part. It finds the answers in the directory. */
-  private void answerForService(PartnerHome home, Membership member) {
+  private void answerForService(PartnerHome home, PartnerNode.Builder partner)
+      throws InterruptedException {
     String running = "Partner " + home.partner() + " is running already, in " + home.directory();
     boolean hasOtherData =
         dataPath != null && !home.data().equals(Optional.of(dataPath.toAbsolutePath().normalize()));
@@ -127,9 +130,8 @@ final class JoinCommand extends Subcommand {
       throw UserError.failed(running + ": stop it first, with Ctrl-C or --remove-service.");
     }
     out.println(running + ".");
-    home.lines(PartnerNode.NEWS).forEach(out::println);
-    Log log = Log.of(member.cluster());
-    if (!new Questions(home, log, out).askAbout(log.runs())) {
+    home.lines(PartnerHome.NEWS).forEach(out::println);
+    if (!partner.answerQuestions()) {
       out.println("No question is open.");
     }
   }

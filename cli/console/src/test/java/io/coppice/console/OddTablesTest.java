@@ -14,7 +14,7 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
 import java.io.IOException;
@@ -260,7 +260,7 @@ class OddTablesTest {
     RunDefinition run = RunDefinition.of(define(demo("iid", draft), draft), 0);
     Supplier<Optional<String>> fault =
         () ->
-            Consent.scalingFault(
+            DisclosureLimits.scalingFault(
                 RareValueSuppression.protect(run.fitToTrain(Datasets.open(directory, Split.TRAIN))),
                 run.definition());
     patients(i -> i == 7 ? 1e6 : 1);

@@ -1,5 +1,6 @@
 package io.coppice.audit;
 
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
@@ -14,6 +15,7 @@ import io.coppice.run.user.UserError;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.function.Function;
 
 /** Reads the result of federated statistics from the signed updates, not from a checkpoint. */
 public final class VerifiedStatistics {
@@ -29,9 +31,20 @@ public final class VerifiedStatistics {
    * @throws UserError if the run lacks a round, is archived, does not verify, or has no result
    */
   public static TableStatistics of(Log log, RunDefinition run) throws InterruptedException {
+    return read(log, run, last -> Statistics.read(run, SumAlgorithm.totals(run, last)));
+  }
+
+  /** The preprocessing that a run of any algorithm has found. Fails like {@link #of}. */
+  public static Optional<DataSpec> preprocessing(Log log, RunDefinition run)
+      throws InterruptedException {
+    return read(log, run, last -> run.algorithm().preprocessing(run, last));
+  }
+
+  private static <T> T read(Log log, RunDefinition run, Function<RunModel, T> result)
+      throws InterruptedException {
     log.checkNotArchived(run);
     try {
-      return Statistics.read(run, SumAlgorithm.totals(run, last(log, run)));
+      return result.apply(last(log, run));
     } catch (Violation | UnreadableLogException | RefusedException | IllegalArgumentException e) {
       throw UserError.failed(
           e,

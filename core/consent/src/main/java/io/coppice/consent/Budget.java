@@ -1,36 +1,23 @@
 package io.coppice.consent;
 
 import static io.coppice.learning.Preconditions.checkArgument;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.WRITE;
 
-import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
-import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.WholeFile;
-import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Consumer;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
- * What all runs with differential privacy together may reveal about one record of an agent. The
- * agent counts that itself, in a file, and believes nobody. The Python package shares the file.
+ * What all runs with differential privacy together have revealed about one record of an agent. The
+ * agent counts that itself, and believes nobody. Immutable.
  */
 /*
  *  A line has the rounds of a run that are spent, or those that are still reserved. Spent rounds
@@ -38,11 +25,11 @@ import java.util.function.Supplier;
  *  round, however often a restarted agent sends its update. An operator who plays a definition
  *  again gets new keys, and pays again.
  */
-public final class Budget {
+public record Budget(Map<Key, Rounds> lines) {
+
+  static final Budget UNUSED = new Budget(Map.of());
 
   private static final String RESERVED = "reserved";
-  private static final String HEAD =
-      "# Run, definition, keepers' keys, mu squared per round, rounds. Never delete a line.\n";
 
   /**
    * What an owner allows.
@@ -51,6 +38,12 @@ public final class Budget {
    * @param always whether the agent stays away from runs without differential privacy
    */
   public record Limit(double epsilon, boolean always) {
+
+    public static final Limit NONE = new Limit(Double.POSITIVE_INFINITY, false);
+
+    public boolean isFinite() {
+      return Double.isFinite(epsilon);
+    }
 
     /**
      * Reads a number or {@code none}, which {@code always} may follow. Without both, it is 8.
@@ -71,147 +64,109 @@ public final class Budget {
     }
   }
 
-  private record Key(String run, String definition, String keepers) {
+  record Key(String run, String definition, String keepers) {
+
     Key(RunDefinition run, String keepers) {
-      this(run.id(), Consent.digest(run.definition()), keepers);
+      this(run.id(), run.digest(), keepers);
+    }
+
+    boolean isReserved() {
+      return keepers.equals(RESERVED);
     }
   }
 
-  private record Rounds(double muSquared, long count) {}
-
-  private final Path file;
-  private final Supplier<Optional<Limit>> limit;
-
-  /**
-   * @param limit empty until the owner has answered
-   */
-  public Budget(Path file, Supplier<Optional<Limit>> limit) {
-    this.file = file;
-    this.limit = limit;
-  }
+  record Rounds(double muSquared, long count) {}
 
   /**
    * Reserves a whole run, so that it cannot get stuck half-way.
    *
-   * @param isOver by run id; such runs give back the rounds that they have not used
-   * @throws RefusedException if the owner does not allow the run
+   * @param ended ids of runs that give back the rounds that they have not used
    */
-  public void reserve(RunDefinition run, Predicate<String> isOver) {
-    checkDifferentialPrivacy(run);
-    if (run.hasDifferentialPrivacy()) {
-      Key own = new Key(run, RESERVED);
-      change(
-          run,
-          lines -> {
-            lines.keySet().removeIf(key -> key.keepers.equals(RESERVED) && isOver.test(key.run));
-            lines.putIfAbsent(
-                own, new Rounds(GaussianAccountant.muSquaredPerRound(run), run.lastRound() + 1));
-          });
-    }
+  Budget reserve(RunDefinition run, Set<String> ended) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.keySet().removeIf(key -> key.isReserved() && ended.contains(key.run));
+    changed.putIfAbsent(
+        new Key(run, RESERVED),
+        new Rounds(GaussianAccountant.muSquaredPerRound(run), run.lastRound() + 1));
+    return new Budget(changed);
   }
 
-  /**
-   * @throws RefusedException if a run has no differential privacy, and the owner wants it in every
-   *     run
-   */
-  public void checkDifferentialPrivacy(RunDefinition run) {
-    if (!run.hasDifferentialPrivacy() && limit.get().filter(Limit::always).isPresent()) {
-      throw refusal("Run %s has no privacy.epsilon, and you want noise in every run.", run.id());
-    }
-  }
-
-  /**
-   * Counts a round and all before it. Returns when that is on the disk.
-   *
-   * @throws RefusedException if the agent must not send its update
-   */
-  public void spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
+  /** Counts a round and all before it. */
+  Budget spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
     List<?> keys = run.keepers().stream().map(name -> keepers.get(name).getX25519()).toList();
     Key own = new Key(run, Digests.hex(ContentDigest.ofValues("Keepers", keys)));
     double muSquared = GaussianAccountant.muSquaredPerRound(run);
-    change(
-        run,
-        lines -> {
-          long spent = Math.max(round + 1, lines.getOrDefault(own, new Rounds(muSquared, 0)).count);
-          lines.put(own, new Rounds(muSquared, spent));
-          lines.put(
-              new Key(run, RESERVED),
-              new Rounds(muSquared, Math.max(0, run.lastRound() + 1 - spent)));
-        });
+    long spent = Math.max(round + 1, lines.containsKey(own) ? lines.get(own).count : 0);
+    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.put(own, new Rounds(muSquared, spent));
+    changed.put(
+        new Key(run, RESERVED), new Rounds(muSquared, Math.max(0, run.lastRound() + 1 - spent)));
+    return new Budget(changed);
   }
 
-  private synchronized void change(RunDefinition run, Consumer<Map<Key, Rounds>> change) {
-    try (FileChannel channel = FileChannel.open(Path.of(file + ".lock"), CREATE, WRITE);
-        FileLock _ = channel.lock()) {
-      Map<Key, Rounds> lines = read();
-      change.accept(lines);
-      check(run, lines);
-      StringBuilder text = new StringBuilder(HEAD);
-      lines.forEach(
-          (key, rounds) ->
-              text.append(
-                  "%s %s %s %s %s\n"
-                      .formatted(
-                          key.run, key.definition, key.keepers, rounds.muSquared, rounds.count)));
-      WholeFile.writeSecret(file, text.toString().getBytes(UTF_8));
-    } catch (IOException e) {
-      throw refusal(
-          "Run %s needs the budget in %s, which cannot be read or written.", run.id(), file);
+  boolean hasSpent(RunDefinition run) {
+    String digest = run.digest();
+    return lines.keySet().stream()
+        .anyMatch(key -> !key.isReserved() && key.definition.equals(digest));
+  }
+
+  Stream<String> reservedRuns() {
+    return lines.keySet().stream().filter(Key::isReserved).map(Key::run);
+  }
+
+  /** Why a limit does not allow this budget, which includes a run; empty if it does. */
+  Optional<String> excess(RunDefinition run, Limit limit) {
+    double all =
+        lines.values().stream().mapToDouble(rounds -> rounds.muSquared * rounds.count).sum();
+    if (GaussianAccountant.epsilon(all, GaussianAccountant.DELTA) <= limit.epsilon * (1 + 1e-9)) {
+      return Optional.empty();
     }
+    Key own = new Key(run, RESERVED);
+    List<String> others =
+        lines.keySet().stream().filter(key -> !key.equals(own)).map(Key::run).distinct().toList();
+    String together =
+        ". Together with "
+            + Figures.list(others, 5)
+            + " that is "
+            + GaussianAccountant.epsilonText(all);
+    return Optional.of(
+        "Run %s needs epsilon %s%s, and you allow %s (--max-epsilon)."
+            .formatted(
+                run.id(),
+                GaussianAccountant.epsilonText(
+                    GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon())),
+                others.isEmpty() ? "" : together,
+                String.valueOf(limit.epsilon).replaceFirst("\\.0$", "")));
   }
 
-  private Map<Key, Rounds> read() throws IOException {
+  /**
+   * @throws IllegalArgumentException with the first damaged line as its message
+   */
+  static Budget parse(List<String> text) {
     Map<Key, Rounds> lines = new LinkedHashMap<>();
-    for (String line : Files.notExists(file) ? List.<String>of() : Files.readAllLines(file)) {
+    for (String line : text) {
       String[] words = line.split(" ");
       if (line.matches("(\\S+ ){3}\\d+(\\.\\d+)?([eE]-\\d+)? \\d{1,10}")) {
         lines.put(
             new Key(words[0], words[1], words[2]),
             new Rounds(Double.parseDouble(words[3]), Long.parseLong(words[4])));
       } else if (!line.isBlank() && !line.startsWith("#")) {
-        throw refusal(
-            "%s is damaged, so nobody knows what is spent; repair the line '%s'.", file, line);
+        throw new IllegalArgumentException(line);
       }
     }
-    return lines;
+    return new Budget(lines);
   }
 
-  private void check(RunDefinition run, Map<Key, Rounds> lines) {
-    double allowed =
-        limit
-            .get()
-            .orElseThrow(
-                () ->
-                    new RefusedException(
-                        AbsenceReason.UNANSWERED,
-                        "Run %s waits: you have not set a limit for epsilon.",
-                        run.id()))
-            .epsilon();
-    double all =
-        lines.values().stream().mapToDouble(rounds -> rounds.muSquared * rounds.count).sum();
-    if (GaussianAccountant.epsilon(all, GaussianAccountant.DELTA) > allowed * (1 + 1e-9)) {
-      List<String> others =
-          lines.keySet().stream()
-              .filter(key -> !key.equals(new Key(run, RESERVED)))
-              .map(Key::run)
-              .distinct()
-              .toList();
-      throw refusal(
-          "Run %s needs epsilon %s%s, and you allow %s (--max-epsilon).",
-          run.id(),
-          GaussianAccountant.epsilonText(
-              GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon())),
-          others.isEmpty()
-              ? ""
-              : ". Together with "
-                  + Figures.list(others, 5)
-                  + " that is "
-                  + GaussianAccountant.epsilonText(all),
-          String.valueOf(allowed).replaceFirst("\\.0$", ""));
-    }
-  }
-
-  private static RefusedException refusal(String sentence, Object... values) {
-    return new RefusedException(AbsenceReason.BUDGET, sentence, values);
+  String text() {
+    StringBuilder text =
+        new StringBuilder(
+            "# Run, definition, keepers' keys, mu squared per round, rounds. Never delete a line.\n");
+    lines.forEach(
+        (key, rounds) ->
+            text.append(
+                "%s %s %s %s %s\n"
+                    .formatted(
+                        key.run, key.definition, key.keepers, rounds.muSquared, rounds.count)));
+    return text.toString();
   }
 }

@@ -1,167 +1,251 @@
 package io.coppice.consent;
 
 import io.coppice.audit.Lineage;
+import io.coppice.audit.VerifiedStatistics;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.settings.Consent;
-import io.coppice.schemas.AbsenceReason;
+import io.coppice.run.relay.RelayTransport;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
-import io.coppice.schemas.TrainingRun;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/** Decides for the owner of an agent or keeper which runs they join. Both may share it. */
+/**
+ * Applies {@link ConsentRules} for one owner: gathers the facts from the log, decides, and stores
+ * the new state. An agent and a keeper may share it. Thread-safe.
+ */
 public final class ConsentPolicy {
 
+  private final ConsentStore store;
+  private final Consumer<String> say;
+
+  /** By the digest of a definition, because a rolled back log may reuse an id. */
+  private final Map<String, RunFacts.Start> starts = new HashMap<>();
+
+  private ConsentPolicy(ConsentStore store, Consumer<String> say) {
+    this.store = store;
+    this.say = say;
+  }
+
+  /** For an owner who answers questions, and takes part in private runs only. */
+  public ConsentPolicy(PartnerHome home) {
+    this(home, false, _ -> {});
+  }
+
   /**
-   * Why a partner does not take part.
+   * For an owner who answers questions.
    *
-   * @param reason for the operator
-   * @param sentence for the partner
+   * @param say is told what was agreed to without a question
    */
-  public record Objection(AbsenceReason reason, String sentence) {}
+  public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Consumer<String> say) {
+    this(
+        new ConsentStore(
+            () -> home.terms(allowsOpenRuns),
+            Optional.of(home),
+            Optional.of(home.file("budget.txt"))),
+        say);
+  }
 
-  private static final String TO_PARTNERS = "to exactly these partners";
+  /** For fixed answers, without a memory. */
+  public static ConsentPolicy of(Terms terms) {
+    return of(terms, Optional.empty(), Optional.empty());
+  }
 
-  private final Consent consent;
-  private final Agreements agreements;
-  private final Map<String, RunDefinition> earlierRuns = new HashMap<>();
+  /**
+   * For fixed answers.
+   *
+   * @param home remembers seals, and the keys that earlier lists of partners had
+   * @param budget the file that counts runs with differential privacy
+   */
+  public static ConsentPolicy of(Terms terms, Optional<PartnerHome> home, Optional<Path> budget) {
+    if (terms.peers() instanceof Terms.Listed listed) {
+      ConsentStore answers = new ConsentStore(() -> terms, home, Optional.empty());
+      ConsentState before = answers.read();
+      answers.write(before, before.with(before.sets().withList(listed.partners())));
+    }
+    return new ConsentPolicy(new ConsentStore(() -> terms, home, budget), _ -> {});
+  }
 
-  /** What is wrong with the weights of continued runs, by id. Finding out takes a whole audit. */
-  private final Map<String, Optional<String>> lineages = new HashMap<>();
-
-  public ConsentPolicy(Consent consent, Agreements agreements) {
-    this.consent = consent;
-    this.agreements = agreements;
+  /** The state as of now, without the budget. */
+  public ConsentState state() {
+    return store.read();
   }
 
   public boolean knows(Partner partner) {
-    return agreements.knows(partner);
+    return state().knows(partner);
   }
 
-  /** What speaks against a private run. An answer of the owner can change it. */
-  public Optional<Objection> toRun(Log log, RunDefinition run) throws InterruptedException {
-    Set<Partner> all = run.partners();
-    Optional<Objection> partners =
-        objection(
-            run,
-            TO_PARTNERS,
-            all,
-            run.hasDifferentialPrivacy() ? agreements.toRunWithNoise(all) : agreements.toRun(all));
-    Optional<Objection> first = fromMemory(run).or(() -> partners).or(() -> toKeepers(run));
-    return first.isPresent() ? first : toDefinition(log, run);
+  /**
+   * A value that changes when the owner has answered, so that refused runs deserve another look.
+   */
+  public Object answers() {
+    ConsentState now = state();
+    return List.of(now.terms(), now.sets(), now.preprocessing().answered());
   }
 
-  private Optional<Objection> toKeepers(RunDefinition run) {
-    if (!agreements.reliesOnOthers(run)) {
-      return Optional.empty();
+  /**
+   * Decides about a step, and returns when the new state is on the disk.
+   *
+   * @throws RefusedException if the step needs the budget, and its file is unusable
+   */
+  public Decision decide(RunDefinition run, RunFacts facts) {
+    boolean isCharged =
+        run.hasDifferentialPrivacy()
+            && (facts instanceof RunFacts.Data || facts instanceof RunFacts.Update);
+    if (!isCharged) { // most steps change nothing, and need no writable disk
+      ConsentState now = state();
+      Decision decision = ConsentRules.decide(run, now, facts);
+      if (decision.state().equals(now)) {
+        return decision;
+      }
     }
-    if (Agreements.needsOwnKeeper(run)) {
-      return Optional.of(
-          new Objection(
-              AbsenceReason.CONSENT,
-              "You stay out of run %s: its sums may lack a partner, and it has neither noise nor your keeper."
-                  .formatted(run.id())));
-    }
-    Set<Partner> keepers = Agreements.keepers(run);
-    return objection(run, "to rely on these keepers", keepers, agreements.toKeepers(keepers));
+    return store.exclusively(
+        () -> {
+          ConsentState before = isCharged ? state().with(store.budget()) : state();
+          Decision decision = ConsentRules.decide(run, before, facts);
+          store.write(before, decision.state());
+          return decision;
+        });
   }
 
-  /** What speaks against the next update of an agent that has no keeper to halt the run. */
-  public Optional<Objection> toUpdate(RunDefinition run) {
-    return agreements.reliesOnOthers(run)
-        ? fromMemory(run).or(() -> toKeepers(run))
-        : Optional.empty();
+  /** Decides about a run's partners and definition. That may take an audit of an earlier run. */
+  public Decision decideStart(Log log, RunDefinition run) throws InterruptedException {
+    return decide(run, start(log, run));
   }
 
-  /** What the owner knows better than the log. It also counts for runs that have begun. */
-  public Optional<Objection> fromMemory(RunDefinition run) {
-    Set<Partner> retired = agreements.retired(run.partners());
-    if (!retired.isEmpty()) {
-      return Optional.of(
-          new Objection(
-              AbsenceReason.RETIRED,
-              "You stay out of run %s: it has replaced or withdrawn keys of %s."
-                  .formatted(run.id(), Agreements.names(retired))));
-    }
-    return agreements.isLost(run.id()) ? Optional.of(wentBack(run)) : Optional.empty();
-  }
-
-  /** The objection to a run that the log shows for a second time. */
-  public static Objection wentBack(RunDefinition run) {
-    return new Objection(
-        AbsenceReason.RESTORED,
-        "You stay out of run %s: the log went back, and you know another seal for this name."
-            .formatted(run.id()));
-  }
-
-  /** The same for the partners that have contributed to a round. */
-  public Optional<Objection> toSum(RunDefinition run, Set<Partner> partners) {
-    return fromMemory(run)
-        .or(
-            () ->
-                run.hasDifferentialPrivacy()
-                    ? Optional.empty()
-                    : objection(run, TO_PARTNERS, partners, agreements.toSum(partners)));
-  }
-
-  private static Optional<Objection> objection(
-      RunDefinition run, String what, Set<Partner> partners, Optional<Boolean> answer) {
-    if (answer.orElse(false)) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        new Objection(
-            answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED,
-            "Run %s waits: you have not agreed %s and their keys: %s."
-                .formatted(run.id(), what, Agreements.names(partners))));
-  }
-
-  /** What speaks against the settings and initial weights of a private run. */
-  private Optional<Objection> toDefinition(Log log, RunDefinition run) throws InterruptedException {
-    TrainingRun definition = run.definition();
-    // This owner may trust the operator's weights, but those who rely on its keeper may not.
-    boolean checksForOthers =
-        consent.definition().equals(Consent.TRIAL.definition())
-            && run.keepers().size() < run.partners().size()
-            && !agreements.reliesOnOthers(run);
-    boolean isComputed =
-        (consent.definition().isEmpty() || checksForOthers)
-            && !run.hasDifferentialPrivacy()
-            && run.continuesFrom().isPresent();
-    Optional<String> fault =
-        isComputed
-            ? lineageFault(log, run)
-                .or(() -> Consent.TRIAL.withSamples(consent.samples()).refusal(definition))
-            : consent.refusal(definition);
-    return fault.map(sentence -> new Objection(AbsenceReason.CONSENT, sentence));
-  }
-
-  /** Invented partners could have trained any weights. */
-  private synchronized Optional<String> lineageFault(Log log, RunDefinition run)
+  /** Decides whether an agent joins with data of this schema, and reserves the run's budget. */
+  public Decision decideData(Log log, RunDefinition run, Optional<ExpectedSchema> schema)
       throws InterruptedException {
-    String id = run.definition().getModel().getFrom().getRun();
-    RunDefinition earlier =
-        earlierRuns.computeIfAbsent(id, _ -> log.find(Optional.of(id)).orElse(null));
-    if (earlier == null) {
-      return Optional.of("Run %s continues run %s, which the log lacks.".formatted(run.id(), id));
+    ConsentState before = state();
+    Optional<RunDefinition> statistics = statistics(log, run, before);
+    Set<String> ended = run.hasDifferentialPrivacy() ? endedRuns(log) : Set.of();
+    Decision decision = decide(run, new RunFacts.Data(start(log, run), schema, statistics, ended));
+    PreprocessingConsent after = decision.state().preprocessing();
+    if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
+      Path file = store.home().orElseThrow().file(PreprocessingConsent.file(run));
+      PreprocessingText.agreed(
+              run, schema.get(), statistics.filter(one -> after.follows(run, one)), file)
+          .forEach(say);
     }
-    List<Partner> strangers = earlier.partners().stream().filter(one -> !knows(one)).toList();
-    if (!strangers.isEmpty()) {
-      return Optional.of(
-          "Run %s continues run %s, which had partners that you do not know: %s."
-              .formatted(run.id(), id, Agreements.names(strangers)));
+    return decision;
+  }
+
+  /** Whether the owner has agreed to a run's partners, keepers, preprocessing and epsilon. */
+  public boolean hasAgreedTo(RunDefinition run) {
+    ConsentState now = run.hasDifferentialPrivacy() ? state().with(store.budget()) : state();
+    return ConsentRules.wasAgreed(run, now, home().flatMap(PartnerHome::data).isPresent());
+  }
+
+  /** Stores an answer about partners, or a departure. */
+  public void remember(PartnerSets.Word word, Set<Partner> partners) {
+    change(state -> state.with(state.sets().with(word, partners)));
+  }
+
+  /** Stores the answer about a run's preprocessing. */
+  public void remember(RunDefinition run, boolean agrees) {
+    change(state -> state.with(state.preprocessing().withAnswer(run, agrees)));
+  }
+
+  /** Retires the keys that the relay no longer lists. */
+  void noteDepartures(RelayTransport relay, Log log) {
+    // In this order, because the owner may agree to a newcomer while the list is on its way.
+    ConsentState before = state();
+    if (before.terms().peers() instanceof Terms.Asked) {
+      Set<Partner> gone =
+          before.sets().missingFrom(PartnerSets.joined(relay.partners().lines().toList()));
+      gone.removeIf(
+          partner -> log.runs().stream().anyMatch(run -> PartnerSets.isDirect(partner, run)));
+      if (!gone.isEmpty()) {
+        remember(PartnerSets.Word.GONE, gone);
+      }
     }
-    if (!lineages.containsKey(run.id())) {
-      lineages.put(
-          run.id(),
-          agreements.reliesOnOthers(run)
-              ? Lineage.faultOfLedger(log, run, earlier)
-              : Lineage.fault(log, run, earlier));
+  }
+
+  Optional<PartnerHome> home() {
+    return store.home();
+  }
+
+  private void change(UnaryOperator<ConsentState> change) {
+    store.exclusively(
+        () -> {
+          ConsentState before = state();
+          store.write(before, change.apply(before));
+          return null;
+        });
+  }
+
+  private RunFacts.Start start(Log log, RunDefinition run) throws InterruptedException {
+    ConsentState state = state();
+    return ConsentRules.needsLink(run, state) ? link(log, run, state) : RunFacts.Start.UNCHECKED;
+  }
+
+  private synchronized RunFacts.Start link(Log log, RunDefinition run, ConsentState state)
+      throws InterruptedException {
+    if (!starts.containsKey(run.digest())) {
+      Optional<RunDefinition> earlier = log.find(run.continuesFrom().map(EarlierRound::getRun));
+      if (earlier.isEmpty()) {
+        return RunFacts.Start.UNCHECKED;
+      }
+      Optional<String> fault =
+          state.terms().reliesOnOthers(run)
+              ? Lineage.faultOfLedger(log, run, earlier.get())
+              : Lineage.fault(log, run, earlier.get());
+      starts.put(run.digest(), new RunFacts.Start(earlier, fault));
     }
-    return lineages.get(run.id());
+    return starts.get(run.digest());
+  }
+
+  private Set<String> endedRuns(Log log) {
+    return store
+        .budget()
+        .reservedRuns()
+        .filter(id -> log.find(Optional.of(id)).map(run -> log.state(run).isOver()).orElse(true))
+        .collect(Collectors.toSet());
+  }
+
+  /**
+   * The verified statistics that a run's preprocessing follows from, if they may spare a question.
+   */
+  private static Optional<RunDefinition> statistics(Log log, RunDefinition run, ConsentState state)
+      throws InterruptedException {
+    if (run.countsRawValues()
+        || run.definition().getModel() != null
+        || state.preprocessing().entries().isEmpty()) {
+      return Optional.empty();
+    }
+    for (RunDefinition earlier : log.runs().reversed()) {
+      // With other partners or keepers, the operator could have invented all sums.
+      if (earlier.precedes(run.id())
+          && earlier.partners().equals(run.partners())
+          && !state.terms().reliesOnOthers(earlier)
+          && state.preprocessing().mayFollow(run, earlier)
+          && follows(log, run, earlier)) {
+        return Optional.of(earlier);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static boolean follows(Log log, RunDefinition run, RunDefinition statistics)
+      throws InterruptedException {
+    try {
+      return VerifiedStatistics.preprocessing(log, statistics).stream()
+          .flatMap(derived -> Stream.of(derived, derived.withoutRamps()))
+          .map(PreprocessingConsent::essence)
+          .anyMatch(PreprocessingConsent.essence(run.dataSpec())::equals);
+    } catch (UserError | DataFormatException e) {
+      return false; // so the owner decides
+    }
   }
 }

@@ -7,18 +7,15 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.RareValueSuppression;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.ContentDigest;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
-import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HexFormat;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -29,33 +26,17 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Chooses the samples for private runs, so that no difference of sums shows a person. Any two
- * selections that were ever used are equal, or differ by at least 50 people.
- */
-/*
- * Comparing with the last selection is not enough. If 49 people stay out with one who was removed,
- * they could return with a single new one. That differs from the first selection by two.
- *
- * The file has keyed hashes of a sample and its person in each line, and a bit for each selection.
+ * Chooses the samples for private runs without noise, so that the difference of two sums shows no
+ * single person. It keeps a {@link CohortHistory} of keyed hashes in the partner's directory.
  */
 public final class DifferencingGuard {
 
-  private static final int LOT = Consent.LEAST_SAMPLES;
+  private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
 
   private final PartnerHome home;
   private final String file;
 
-  /** People by whom two selections must differ. */
-  private final int lot;
-
-  /** The number of each sample, by hash. */
-  private final Map<String, Integer> numbers = new LinkedHashMap<>();
-
-  /** By number of the sample. */
-  private final List<String> persons = new ArrayList<>();
-
-  /** Oldest first. */
-  private final List<BitSet> used = new ArrayList<>();
+  private final CohortHistory history;
 
   /** Tell rows apart. They stay the same, otherwise a further column would make all rows new. */
   private final List<String> columns;
@@ -68,18 +49,18 @@ public final class DifferencingGuard {
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   public DifferencingGuard(PartnerHome home, Dataset data) {
-    this(home, data, LOT, "samples.txt", () -> columns(data));
+    this(home, data, LEAST, "samples.txt", () -> columns(data));
   }
 
   /**
    * A second history for what runs make of the data: they may leave out classes, or use other
    * columns.
    */
-  public DifferencingGuard(PartnerHome home, Dataset data, DataSpec run, String prefix) {
+  DifferencingGuard(PartnerHome home, Dataset data, DataSpec run, String prefix) {
     this(
         home,
         data,
-        LOT,
+        LEAST,
         prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
@@ -89,10 +70,10 @@ public final class DifferencingGuard {
   }
 
   private DifferencingGuard(
-      PartnerHome home, Dataset data, int lot, String file, Supplier<List<String>> firstColumns) {
+      PartnerHome home, Dataset data, int least, String file, Supplier<List<String>> firstColumns) {
     this.home = home;
     this.file = file;
-    this.lot = lot;
+
     List<String> lines = home.lines(file);
     this.columns =
         lines.isEmpty()
@@ -102,14 +83,14 @@ public final class DifferencingGuard {
                 .map(name -> URLDecoder.decode(name, UTF_8))
                 .toList();
     try {
-      lines.stream().skip(1).map(line -> line.split(" ")).forEach(this::read);
+      history = new CohortHistory(least, lines.stream().skip(1));
       ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
       Map<Long, Integer> copies = new HashMap<>();
       for (int i = 0; i < data.size(); i++) {
         long content = data.content(i, columns);
         present.put(
             data.position(i),
-            number(
+            history.number(
                 hash(secret, content, copies.merge(content, 1, Integer::sum)),
                 hash(secret, data.person(i))));
       }
@@ -120,7 +101,7 @@ public final class DifferencingGuard {
               + " or delete %s if at least %d people have changed.",
           e.getMessage(),
           home.file(file),
-          lot);
+          least);
     }
   }
 
@@ -128,7 +109,7 @@ public final class DifferencingGuard {
    * A history for each class of images. Sums by class are exact, so they would show the only new
    * image of a class, however many the other classes have got.
    */
-  public static List<DifferencingGuard> byClass(PartnerHome home, Dataset labelled) {
+  static List<DifferencingGuard> byClass(PartnerHome home, Dataset labelled) {
     return Stream.of(labelled.groupedBy(labelled::label))
         .map(labelled::subset)
         .map(
@@ -143,7 +124,7 @@ public final class DifferencingGuard {
   }
 
   /** The samples that several histories allow. What one leaves out is a change for the others. */
-  public static Dataset choose(List<DifferencingGuard> histories, Dataset wanted) {
+  static Dataset choose(List<DifferencingGuard> histories, Dataset wanted) {
     Dataset chosen = wanted;
     for (DifferencingGuard history : histories) {
       chosen = history.choose(chosen);
@@ -168,31 +149,14 @@ public final class DifferencingGuard {
     return HexFormat.of().toHexDigits(ContentDigest.ofValues("Sample", values).getLong());
   }
 
-  private void read(String[] line) {
-    int sample = number(line[0], line[1]);
-    for (int s = 0; s < line[2].length(); s++) {
-      if (s == used.size()) {
-        used.add(new BitSet());
-      }
-      used.get(s).set(sample, line[2].charAt(s) == '1');
-    }
-  }
-
-  private int number(String sample, String person) {
-    if (numbers.putIfAbsent(sample, persons.size()) == null) {
-      persons.add(person);
-    }
-    return numbers.get(sample);
-  }
-
   /** The samples that a run has used before, or the others. */
   public Dataset used(Dataset data, boolean before) {
-    return part(data, sample -> used.stream().anyMatch(one -> one.get(sample)) == before);
+    return part(data, sample -> history.wasUsed(sample) == before);
   }
 
-  /** The samples of fitted data that are in a selection. */
-  public Dataset within(Dataset fitted, Dataset selection) {
-    return part(fitted, numbers(selection)::get);
+  /** The samples of fitted data that are in a cohort. */
+  Dataset within(Dataset fitted, Dataset cohort) {
+    return part(fitted, numbers(cohort)::get);
   }
 
   /** Samples that this history is not about stay. */
@@ -220,43 +184,15 @@ public final class DifferencingGuard {
    *
    * @param wanted the part of the data that a run can use
    */
-  public Dataset choose(Dataset wanted) {
-    BitSet chosen = numbers(wanted);
-    if (isAllowed(chosen)) {
-      return wanted;
-    }
-    // New samples wait, and the same others stay out as before.
-    for (BitSet earlier : used.reversed()) {
-      if (earlier.stream().allMatch(chosen::get) && !differ(earlier, chosen, 3 * lot)) {
-        return part(wanted, earlier::get);
-      }
-    }
-    List<List<Integer>> people =
-        new ArrayList<>(
-            chosen.stream().boxed().collect(Collectors.groupingBy(persons::get)).values());
-    Collections.shuffle(people, new SecureRandom());
-    while (!isAllowed(chosen) && !people.isEmpty()) {
-      people.removeLast().forEach(chosen::clear);
-    }
-    return part(wanted, chosen::get);
+  Dataset choose(Dataset wanted) {
+    BitSet all = numbers(wanted);
+    BitSet chosen = history.choose(all, new SecureRandom());
+    return chosen.equals(all) ? wanted : part(wanted, chosen::get);
   }
 
-  private boolean isAllowed(BitSet selection) {
-    return used.contains(selection)
-        || used.stream().allMatch(earlier -> differ(earlier, selection, lot));
-  }
-
-  private boolean differ(BitSet one, BitSet other, int people) {
-    BitSet changed = (BitSet) one.clone();
-    changed.xor(other);
-    return changed.stream().mapToObj(persons::get).distinct().limit(people).count() == people;
-  }
-
-  /** Remembers a selection before it is used. */
-  public void remember(Dataset chosen) {
-    BitSet selection = numbers(chosen);
-    if (!used.contains(selection)) {
-      used.add(selection);
+  /** Remembers a cohort before it is used. */
+  void remember(Dataset chosen) {
+    if (history.add(numbers(chosen))) {
       String head =
           columns.stream()
               .map(name -> URLEncoder.encode(name, UTF_8))
@@ -264,14 +200,7 @@ public final class DifferencingGuard {
       home.write(
           file,
           "Which samples private runs have used. Without it, sums could show a new person.",
-          Stream.concat(Stream.of(head), numbers.keySet().stream().map(this::line)));
+          Stream.concat(Stream.of(head), history.lines()));
     }
-  }
-
-  private String line(String hash) {
-    int sample = numbers.get(hash);
-    return used.stream()
-        .map(one -> one.get(sample) ? "1" : "0")
-        .collect(Collectors.joining("", hash + " " + persons.get(sample) + " ", ""));
   }
 }

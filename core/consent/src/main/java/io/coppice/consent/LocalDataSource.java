@@ -11,10 +11,9 @@ import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.solve.Solve;
-import io.coppice.run.algorithm.statistics.Statistics;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,16 +21,17 @@ import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** A partner's file or directory. It is read again when it has changed. */
-public final class LocalDataSource {
+public final class LocalDataSource implements PartnerData {
 
-  private static final int LEAST = Consent.LEAST_SAMPLES;
+  private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
 
   /** Files that have not changed for this long count as complete when a run starts. */
   private static final Duration REST = Duration.ofSeconds(2);
@@ -42,11 +42,14 @@ public final class LocalDataSource {
   private final PartnerHome home;
   private final Path path;
   private final Duration interval;
-  private Dataset newest;
-  private ExpectedSchema outline;
+  private final Supplier<AgentData> reader;
+  private final Consumer<String> say;
+
+  private AgentData newest;
+  private ExpectedSchema schema;
 
   /** Stay in use until the newest data have fitted a run; null after that. */
-  private Dataset earlier;
+  private AgentData earlier;
 
   /** Of the files when they were read, and when they were looked at last. */
   private long stampRead;
@@ -57,9 +60,21 @@ public final class LocalDataSource {
   private long stampInUse;
 
   /**
+   * For an owner who answers questions: tells what it has read, and how runs may use it.
+   *
    * @throws DataFormatException if the data have mistakes, or too few samples
    */
   public LocalDataSource(PartnerHome home, Path path, Consumer<String> say) {
+    this(home, path, () -> AgentData.of(read(home, path, say)), say);
+  }
+
+  /**
+   * @param reader reads the files at the path, now and after each change
+   */
+  public LocalDataSource(
+      PartnerHome home, Path path, Supplier<AgentData> reader, Consumer<String> say) {
+    this.reader = reader;
+    this.say = say;
     this.home = home;
     this.path = path;
     long start = System.nanoTime();
@@ -68,16 +83,8 @@ public final class LocalDataSource {
     interval =
         Duration.ofNanos(
             Math.clamp(100 * (System.nanoTime() - start), 2_000_000_000L, 300_000_000_000L));
-    newest = read(say);
-    outline(say);
-  }
-
-  /** Shows the outline as long as it can stand for a yes. */
-  private void outline(Consumer<String> say) {
-    outline = new ExpectedSchema(newest);
-    if (new PreprocessingConsent(home).isFirstOpen()) {
-      PreprocessingText.shown(outline).forEach(say);
-    }
+    newest = reader.get();
+    schema = new ExpectedSchema(newest.train());
   }
 
   /** Time between two looks: longer for many files. */
@@ -101,7 +108,7 @@ public final class LocalDataSource {
     }
   }
 
-  private Dataset read(Consumer<String> say) {
+  private static Dataset read(PartnerHome home, Path path, Consumer<String> say) {
     Dataset data = Datasets.open(path, Split.TRAIN);
     Dataset usable = usable(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
@@ -118,6 +125,9 @@ public final class LocalDataSource {
     say.accept(path + ": " + Figures.count(data.size(), "sample") + columns);
     data.notes().forEach(say);
     tellWaiting("The next run", chosen, usable, say);
+    if (ConsentStore.preprocessing(home).isFirstOpen()) { // so the schema stands for a yes
+      PreprocessingText.shown(new ExpectedSchema(data)).forEach(say);
+    }
     return data;
   }
 
@@ -139,11 +149,11 @@ public final class LocalDataSource {
   }
 
   /** Reads files that have changed, and have rested since the last call. Returns whether it did. */
-  public boolean refresh(Consumer<String> say) {
+  public boolean refresh() {
     synchronized (reading) {
       long before = stampSeen;
       stampSeen = stamp();
-      return stampSeen != stampRead && stampSeen == before && readAgain(stampSeen, say);
+      return stampSeen != stampRead && stampSeen == before && readAgain(stampSeen);
     }
   }
 
@@ -151,12 +161,12 @@ public final class LocalDataSource {
    * Like {@link #refresh}, for a run that starts now. Says so if the run does not get the files as
    * they are.
    */
-  public boolean refreshFor(String runId, Consumer<String> say) throws InterruptedException {
+  public boolean refreshFor(String runId) throws InterruptedException {
     synchronized (reading) {
       long now = stamp();
       if (now != stampRead) {
         Thread.sleep(REST);
-        if (stamp() == now && readAgain(now, say)) {
+        if (stamp() == now && readAgain(now)) {
           return true;
         }
       }
@@ -169,25 +179,25 @@ public final class LocalDataSource {
     }
   }
 
-  private boolean readAgain(long stamp, Consumer<String> say) {
+  private boolean readAgain(long stamp) {
     stampRead = stamp;
     try {
-      Dataset data = read(say);
+      AgentData data = reader.get();
       if (stamp() == stampRead) {
-        take(data, say);
+        take(data);
         stampInUse = stamp;
         return true;
       }
-    } catch (DataFormatException e) {
+    } catch (DataFormatException | UserError e) {
       say.accept("Your earlier data stay in use: " + e.getMessage());
     }
     return false;
   }
 
-  private synchronized void take(Dataset data, Consumer<String> say) {
+  private synchronized void take(AgentData data) {
     earlier = earlier == null ? newest : earlier;
     newest = data;
-    outline(say);
+    schema = new ExpectedSchema(data.train());
   }
 
   /** The partner's test data, which no run trains on; empty if it has none. */
@@ -210,107 +220,110 @@ public final class LocalDataSource {
   }
 
   public synchronized Dataset newest() {
+    return newest.train();
+  }
+
+  public synchronized ExpectedSchema schema() {
+    return schema;
+  }
+
+  @Override
+  public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
+    refreshFor(run.id());
+    return Optional.of(schema());
+  }
+
+  /**
+   * The newest data that fit a run. A run with noise gets all of the newest: in a cohort, the
+   * fiftieth new person would let 49 others in, which is more than the noise hides.
+   */
+  @Override
+  public synchronized AgentData samplesFor(RunDefinition run) {
+    if (run.algorithm().trainsNetwork()) {
+      SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
+    }
+    boolean hasNoise = run.hasDifferentialPrivacy();
+    AgentData data = hasNoise ? newest : fitting(run);
+    return new AgentData(
+        data.train(),
+        data.holdOut(),
+        data.initialPruning(),
+        fitted -> hasNoise ? describe(data.train(), fitted) : choose(run, data.train(), fitted));
+  }
+
+  private AgentData fitting(RunDefinition run) {
+    Optional<String> fault = earlier == null ? Optional.empty() : fault(run, newest.train());
+    if (fault.isEmpty()) {
+      earlier = null;
+    } else if (fault(run, earlier.train()).isEmpty()) {
+      say.accept("Run " + run.id() + " uses your earlier data: " + fault.get());
+      return earlier;
+    }
     return newest;
   }
 
-  /** As {@link PreprocessingConsent#adopt}. It takes turns with {@link #checkReading}. */
-  public synchronized void adoptReading(
-      RunDefinition run, RunDefinition statistics, Consumer<String> say) {
-    new PreprocessingConsent(home).adopt(run, statistics, outline, say);
-  }
-
-  /**
-   * As {@link PreprocessingConsent#check}. Runs take turns, because only one reading can be the
-   * first.
-   */
-  public synchronized void checkReading(RunDefinition run, Consumer<String> say) {
-    new PreprocessingConsent(home).check(run, outline, say);
-    if (run.algorithm().trainsNetwork()) {
-      SchemaSkew.unknownWords(newest, run.dataSpec())
-          .forEach(note -> say.accept("Run " + run.id() + ": " + note));
-    }
-  }
-
-  /** The newest data that fit a run. */
-  public synchronized AgentData of(RunDefinition run, Consumer<String> say) {
-    Optional<String> fault = fault(run, newest);
-    earlier = fault.isEmpty() ? null : earlier;
-    boolean fallsBack = earlier != null && fault(run, earlier).isEmpty();
-    if (fallsBack) {
-      say.accept("Run " + run.id() + " uses your earlier data: " + fault.get());
-    }
-    Dataset data = fallsBack ? earlier : newest;
-    return new AgentData(
-        data, Optional.empty(), Optional.empty(), fitted -> choose(run, data, fitted, say));
-  }
-
-  /**
-   * The data for a run with differential privacy: all of the newest. With lots, the fiftieth new
-   * person would let 49 others in, which is more than the noise hides.
-   *
-   * @param promise is told once the agent takes part
-   */
-  public synchronized AgentData withNoise(
-      String runId, List<String> promise, Consumer<String> say) {
-    Dataset data = newest;
-    return new AgentData(
-        data,
-        Optional.empty(),
-        Optional.empty(),
-        fitted -> {
-          say.accept("Run " + runId + " has differential privacy. " + String.join(" ", promise));
-          say.accept(fitted.aboutRecords());
-          fitted.notes().stream().filter(note -> !data.notes().contains(note)).forEach(say);
-          return fitted;
-        });
+  private Dataset describe(Dataset data, Dataset fitted) {
+    say.accept(fitted.aboutRecords());
+    fitted.notes().stream().filter(note -> !data.notes().contains(note)).forEach(say);
+    return fitted;
   }
 
   private static Optional<String> fault(RunDefinition run, Dataset data) {
     try {
-      if (Statistics.isOf(run)) {
+      if (run.countsRawValues()) {
         new ExpectedSchema(data).checkTitlesOfStatistics(run.dataSpec());
         return Optional.empty();
       }
-      return Consent.scalingFault(AgentData.of(data).fit(run).train(), run.definition());
+      return DisclosureLimits.scalingFault(AgentData.of(data).fit(run).train(), run.definition());
     } catch (IllegalArgumentException e) {
       return Optional.of(e.getMessage());
     }
   }
 
-  private synchronized Dataset choose(
-      RunDefinition run, Dataset data, Dataset fitted, Consumer<String> say) {
-    // First without the run, or the operator could choose classes that make any change a lot.
+  private synchronized Dataset choose(RunDefinition run, Dataset data, Dataset fitted) {
+    // First without the run. Otherwise the operator's classes could make any change look large.
     DifferencingGuard all = new DifferencingGuard(home, data);
-    Dataset lot = all.choose(usable(data));
-    // Statistics also count the few people whom training leaves out, so they have their own
-    // history.
-    List<DifferencingGuard> ofRun = new ArrayList<>();
-    if (Solve.isOf(run.definition())) {
-      ofRun.addAll(DifferencingGuard.byClass(home, usable(data)));
-    }
-    ofRun.add(
-        new DifferencingGuard(
-            home, data, run.dataSpec(), Statistics.isOf(run) ? "counted-" : "samples-"));
-    Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, lot));
-    tellWaiting("Run " + run.id(), chosen, Statistics.isOf(run) ? usable(data) : fitted, say);
-    if (Statistics.isOf(run)) {
-      ValueGroup.leftOut(chosen, run.dataSpec(), true)
-          .forEach(note -> say.accept("Run " + run.id() + ": " + note));
-    }
-    if (Statistics.isOf(run) ? chosen.people() >= LEAST : mayTrain(run, data, chosen, say)) {
-      all.remember(lot); // otherwise the agent stays away
-      ofRun.forEach(history -> history.remember(chosen));
+    Dataset cohort = all.choose(usable(data));
+    List<DifferencingGuard> ofRun = guards(run, data);
+    Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, cohort));
+    boolean counts = run.countsRawValues();
+    tellWaiting("Run " + run.id(), chosen, counts ? usable(data) : fitted, say);
+    if (counts ? mayCount(run, chosen) : mayTrain(run, data, chosen)) {
+      all.remember(cohort); // otherwise the agent stays away
+      ofRun.forEach(guard -> guard.remember(chosen));
     }
     return chosen;
   }
 
-  private static boolean mayTrain(
-      RunDefinition run, Dataset data, Dataset chosen, Consumer<String> say) {
+  private List<DifferencingGuard> guards(RunDefinition run, Dataset data) {
+    Function<String, DifferencingGuard> guard =
+        prefix -> new DifferencingGuard(home, data, run.dataSpec(), prefix);
+    return switch (run.algorithm().disclosure()) {
+      case POOLED_SUMS -> List.of(guard.apply("samples-"));
+      case RAW_COUNTS -> List.of(guard.apply("counted-"));
+      case SUMS_BY_CLASS ->
+          Stream.concat(
+                  DifferencingGuard.byClass(home, usable(data)).stream(),
+                  Stream.of(guard.apply("samples-")))
+              .toList();
+    };
+  }
+
+  private boolean mayCount(RunDefinition run, Dataset chosen) {
+    ValueGroup.leftOut(chosen, run.dataSpec(), true).forEach(note -> tell(run, note));
+    return chosen.people() >= LEAST;
+  }
+
+  private boolean mayTrain(RunDefinition run, Dataset data, Dataset chosen) {
     Dataset used = RareValueSuppression.protect(chosen);
     used.notes().stream()
         .filter(note -> !data.notes().contains(note))
-        .forEach(note -> say.accept("Run " + run.id() + ": " + note));
+        .forEach(note -> tell(run, note));
     return RareValueSuppression.people(chosen) >= LEAST
-        && Consent.scalingFault(used, run.definition()).isEmpty();
+        && DisclosureLimits.scalingFault(used, run.definition()).isEmpty();
+  }
+
+  private void tell(RunDefinition run, String note) {
+    say.accept("Run " + run.id() + ": " + note);
   }
 }

@@ -7,7 +7,6 @@ import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.schemas.WholeFile;
@@ -16,19 +15,25 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.security.KeyPair;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** What a partner keeps on its own machine: its key, whom it knows, and what it has agreed to. */
-public record PartnerHome(String partner, Path directory) {
+public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   private static final String PROPERTIES = "relay.properties";
   private static final String PROXY = "relay.proxy=";
   private static final String DATA = "data-path";
 
   public static final String INVITATION = "invitation";
+
+  /** The file with the newest events, for people who do not see a service. */
+  public static final String NEWS = "news.txt";
 
   /** The question whether to take part at all. */
   public static final String CONSENT = "consent";
@@ -45,6 +50,47 @@ public record PartnerHome(String partner, Path directory) {
       #   coppice run list --command-config %s
       """;
 
+  /** A directory that also holds the key. */
+  public PartnerHome(String partner, Path directory) {
+    this(partner, directory, directory.toAbsolutePath().resolve("partner.pem"));
+  }
+
+  /**
+   * @throws UserError if the directory lacks answers that this version relies on
+   */
+  public void checkVersion() {
+    boolean isOld =
+        Files.notExists(file(ConsentStore.SETS))
+            || (Files.exists(file("samples.txt"))
+                && Files.notExists(file(PreprocessingConsent.DIRECTORY)));
+    if (hasConsented() && isOld) {
+      throw UserError.badInput(
+          "%s is from an early development version of Coppice; ask for a new invitation, and join with another --dir.",
+          directory);
+    }
+  }
+
+  /**
+   * Creates the directory, and closes it to other users: its models and cached sums can show rows.
+   *
+   * @return whether it held a key before, and was open to others
+   * @throws UserError if it is too old for this version, or cannot be written
+   */
+  public boolean prepare() {
+    checkVersion();
+    Set<PosixFilePermission> ownerOnly = PosixFilePermissions.fromString("rwx------");
+    try {
+      if (Files.getPosixFilePermissions(subdirectory("")).equals(ownerOnly)) {
+        return false;
+      }
+      Files.setPosixFilePermissions(directory, ownerOnly);
+      return Files.exists(keyFile);
+    } catch (IOException e) {
+      throw UserError.badInput(
+          e, "%s cannot be closed to other users; choose a directory that you own.", directory);
+    }
+  }
+
   /**
    * Takes the directory for this process.
    *
@@ -58,12 +104,17 @@ public record PartnerHome(String partner, Path directory) {
     }
   }
 
-  private UserError cannotWrite(IOException e) {
-    return UserError.badInput(e, directory + " cannot be written: " + e.getMessage() + ".");
+  /** Whether a partner is running in this directory. */
+  public boolean isInUse() {
+    try (LockFile free = lock().orElse(null)) {
+      return free == null;
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
   }
 
-  public Path keyFile() {
-    return directory.toAbsolutePath().resolve("partner.pem");
+  private UserError cannotWrite(IOException e) {
+    return UserError.badInput(e, directory + " cannot be written: " + e.getMessage() + ".");
   }
 
   /** The partner's key; created with the first call. */
@@ -116,9 +167,19 @@ public record PartnerHome(String partner, Path directory) {
     return answer(CONSENT).orElse(false);
   }
 
-  /** What the partner agrees to in a run's definition. */
-  public Consent consent() {
-    return answer(ANY_NETWORK).orElse(false) ? Consent.TRIAL : Consent.ANY;
+  /** Whether runs may start from weights that only the operator vouches for. */
+  public boolean trustsOperatorWeights() {
+    return answer(ANY_NETWORK).orElse(false);
+  }
+
+  Terms terms(boolean allowsOpenRuns) {
+    Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
+    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, limit());
+  }
+
+  /** What the owner has answered about other partners so far. */
+  public PartnerSets sets() {
+    return ConsentStore.sets(this);
   }
 
   public void remember(String question, boolean answer) {

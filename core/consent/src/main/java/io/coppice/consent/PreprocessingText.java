@@ -6,11 +6,12 @@ import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.user.Figures;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -27,7 +28,7 @@ final class PreprocessingText {
 
   static Stream<String> of(RunDefinition run) {
     DataSpec spec = run.dataSpec();
-    if (Statistics.isOf(run)) {
+    if (run.countsRawValues()) {
       return of(spec);
     }
     List<String> lines = new ArrayList<>();
@@ -161,5 +162,26 @@ final class PreprocessingText {
               lines.add(line.toString());
             });
     return lines;
+  }
+
+  /** Tells the owner that a run's preprocessing has needed no question. */
+  static Stream<String> agreed(
+      RunDefinition run, ExpectedSchema schema, Optional<RunDefinition> statistics, Path file) {
+    if (statistics.isPresent()) {
+      return Stream.of(
+          "Run %s takes its words and knots from %s; recomputed here, they are the same."
+              .formatted(run.id(), statistics.get().id()));
+    }
+    if (run.countsRawValues()) {
+      return Stream.of(
+          "Run %s counts your rows for statistics, in groups of at least five people (%s)."
+              .formatted(run.id(), file));
+    }
+    return Stream.concat(
+        schema.differences(run.dataSpec(), true).stream()
+            .map(line -> "Run " + run.id() + ": " + line),
+        Stream.of(
+            "Run %s learns %s, and sets all words and scaling (%s). You will be asked again if a run changes the preprocessing."
+                .formatted(run.id(), run.dataSpec().label().orElse("your labels"), file)));
   }
 }

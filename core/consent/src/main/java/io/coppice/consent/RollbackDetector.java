@@ -4,14 +4,20 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
+import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
+import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
+import io.coppice.service.Chores;
+import io.coppice.service.Health;
+import io.coppice.service.RunService;
+import io.coppice.service.Service;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,17 +25,28 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.apache.kafka.common.errors.SerializationException;
+import org.apache.kafka.common.utils.Utils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Notices a log that went back, as after a restored backup. A file has the newest seal of each run,
- * and a run is <em>lost</em> while the ledger lacks that seal. The Python package shares the file.
+ * Notices a log that was rolled back, as after a restored backup. A file has the newest seal of
+ * each run, and a run is <em>lost</em> while the ledger lacks that seal.
  */
-public final class RollbackDetector {
+public final class RollbackDetector implements AutoCloseable {
+
+  private static final Logger LOG = LoggerFactory.getLogger(RollbackDetector.class);
+
+  /** Brokers announce no news, so their offsets are compared this often. */
+  private static final Duration BROKERS_CHECKED = Duration.ofSeconds(5);
 
   private static final String FILE = "runs.txt";
   private static final String LOST = " lost";
@@ -39,7 +56,10 @@ public final class RollbackDetector {
 
   private final PartnerHome home;
   private final Log log;
-  private final RelayTransport relay;
+  private final ConsentPolicy consent;
+  private final Optional<RelayTransport> relay;
+  private final RecordSource source;
+  private final Chores chores;
   private final Consumer<String> say;
 
   /** By run. Before the first round, the digest of the definition takes the seal's place. */
@@ -60,28 +80,62 @@ public final class RollbackDetector {
   /** While this stays the same, the relay would repeat its answers. */
   private List<?> lookedAt = List.of();
 
-  public RollbackDetector(PartnerHome home, Log log, Consumer<String> say) {
-    this.home = home;
+  /**
+   * Watches the log until it is closed.
+   *
+   * @param startOver runs once the log is compared with the file: at first, and after each rollback
+   */
+  public RollbackDetector(
+      ConsentPolicy consent, Log log, Consumer<String> say, Runnable startOver) {
+    this.consent = consent;
+    this.home = consent.home().orElseThrow();
     this.log = log;
-    this.relay = RelayTransport.of(log.cluster());
     this.say = say;
-  }
-
-  public static boolean isLost(PartnerHome home, String runId) {
-    return home.lines(FILE).stream()
-        .anyMatch(line -> line.startsWith(runId + " ") && line.endsWith(LOST));
+    relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
+    source = Transport.of(log.cluster()).source();
+    chores = new Chores(say);
+    chores.every(Duration.ofMillis(500), () -> look(startOver));
+    relay.ifPresent(
+        one -> chores.every(Duration.ofSeconds(1), () -> one.awaitNews(chores::isClosed)));
   }
 
   /**
-   * Follows the ledger and the list of partners for a moment.
-   *
-   * @param startOver runs when the log is compared with the file: at first, and after it went back
+   * Starts an agent or a keeper. If its owner has a directory, it starts over after each rollback.
    */
-  public void look(Runnable startOver) {
-    PartnerSets sets = new PartnerSets(home);
-    List<?> now = List.of(relay.news(), sets.answers());
+  public static Service guard(RunService service, ConsentPolicy consent, Log log) {
+    if (consent.home().isEmpty()) {
+      service.start();
+      return service;
+    }
+    RollbackDetector detector = new RollbackDetector(consent, log, LOG::warn, service::startOver);
+    return new Service() {
+      @Override
+      public Health health() {
+        return service.health();
+      }
+
+      @Override
+      public void close() {
+        service.close();
+        detector.close();
+      }
+    };
+  }
+
+  static Set<String> lostRuns(PartnerHome home) {
+    return home.lines(FILE).stream()
+        .filter(line -> line.endsWith(LOST))
+        .map(line -> line.split(" ")[0])
+        .collect(Collectors.toSet());
+  }
+
+  /** Follows the ledger and the list of partners for a moment. */
+  private void look(Runnable startOver) {
+    long news =
+        relay.map(RelayTransport::news).orElse(System.nanoTime() / BROKERS_CHECKED.toNanos());
+    List<?> now = List.of(news, home.sets());
     boolean hasNews = !now.equals(lookedAt);
-    if (hasNews && wentBack() && reader != null) {
+    if (hasNews && wasRolledBack() && reader != null) {
       say.accept("The operator's log went back, as after a restored backup. Reading it again.");
       reader.close();
       reader = null;
@@ -90,15 +144,15 @@ public final class RollbackDetector {
       begin();
     }
     if (hasNews) {
-      sets.noteDepartures(relay::partners, log::runs);
+      relay.ifPresent(one -> consent.noteDepartures(one, log));
     }
     lookedAt = now;
-    for (long end = System.nanoTime() + LOOK.toNanos(); System.nanoTime() < end; ) {
+    for (long end = System.nanoTime() + LOOK.toNanos();
+        System.nanoTime() < end && !chores.isClosed(); ) {
       if (!isCompared && reader.hasReachedEnd()) {
         tellOwner();
         save();
-        sets.noteEarlierDepartures(log.runs());
-        relay.tellLost(lost);
+        relay.ifPresent(one -> one.tellLost(lost));
         isCompared = true;
         startOver.run();
       }
@@ -114,27 +168,26 @@ public final class RollbackDetector {
   }
 
   /** The offset of a time never falls. That exposes a log that has grown past its old end, too. */
-  private boolean wentBack() {
-    try (RecordSource source = relay.source()) {
-      List<Place> places = new ArrayList<>();
-      for (Topic topic : FOLLOWED) {
-        for (int p = 0; p < source.partitions(topic); p++) {
-          places.add(new Place(topic, p));
-        }
+  private boolean wasRolledBack() {
+
+    List<Place> places = new ArrayList<>();
+    for (Topic topic : FOLLOWED) {
+      for (int p = 0; p < source.partitions(topic); p++) {
+        places.add(new Place(topic, p));
       }
-      Map<Long, Map<Place, Long>> next = new HashMap<>();
-      for (long time : List.of(RecordSource.END, newestTime + 1)) {
-        next.put(time, new HashMap<>(source.offsets(places, time)));
-      }
-      boolean hasFallen = false;
-      for (long time : offsets.keySet()) {
-        var now = next.containsKey(time) ? next.get(time) : source.offsets(places, time);
-        var least = offsets.get(time);
-        hasFallen |= least.keySet().stream().anyMatch(at -> now.get(at) < least.get(at));
-      }
-      offsets = next;
-      return hasFallen;
     }
+    Map<Long, Map<Place, Long>> next = new HashMap<>();
+    for (long time : List.of(RecordSource.END, newestTime + 1)) {
+      next.put(time, new HashMap<>(source.offsets(places, time)));
+    }
+    boolean hasFallen = false;
+    for (long time : offsets.keySet()) {
+      var now = next.containsKey(time) ? next.get(time) : source.offsets(places, time);
+      var least = offsets.get(time);
+      hasFallen |= least.keySet().stream().anyMatch(at -> now.get(at) < least.get(at));
+    }
+    offsets = next;
+    return hasFallen;
   }
 
   private void begin() {
@@ -145,7 +198,7 @@ public final class RollbackDetector {
       seals.put(words[0], words.length > 1 ? words[1] : "damaged");
     }
     lost.addAll(seals.keySet());
-    LogReader fresh = new LogReader(log.cluster());
+    LogReader fresh = new LogReader(log.cluster().forFollowing());
     fresh.followFromStart(Topic.ROUNDS);
     reader = fresh;
   }
@@ -172,6 +225,7 @@ public final class RollbackDetector {
     } catch (SerializationException e) {
       // The followers of the run report it.
     } catch (RuntimeException e) {
+      reader.close();
       reader = null; // the rest of this poll is gone, and its seals would count as lost
       throw e;
     }
@@ -187,7 +241,7 @@ public final class RollbackDetector {
   }
 
   private void tellOwner() {
-    List<String> news = lost.stream().filter(run -> !isLost(home, run)).toList();
+    List<String> news = lost.stream().filter(Predicate.not(lostRuns(home)::contains)).toList();
     if (!news.isEmpty()) {
       say.accept(
           ("The log went back: it lacks what you have seen of %s. Ask the operator why. You"
@@ -202,5 +256,12 @@ public final class RollbackDetector {
     if (!lines.equals(home.lines(FILE))) {
       home.write(FILE, "The newest seal that you have seen of each run.", lines.stream());
     }
+  }
+
+  @Override
+  public void close() {
+    chores.close();
+    Utils.closeQuietly(reader, "the reader of the ledger");
+    Utils.closeQuietly(source, "the reader of offsets");
   }
 }

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -25,9 +26,36 @@ class BudgetTest {
 
   @TempDir private Path directory;
 
-  private Budget budget(String limit) {
-    return new Budget(
-        directory.resolve("budget.txt"), () -> Optional.ofNullable(limit).map(Budget.Limit::parse));
+  private record Agent(ConsentPolicy consent) {
+
+    Agent(String limit, Path file) {
+      this(
+          ConsentPolicy.of(
+              new Terms(
+                  new Terms.Anybody(),
+                  true,
+                  Terms.Weights.ANY,
+                  Optional.ofNullable(limit).map(Budget.Limit::parse)),
+              Optional.empty(),
+              Optional.of(file)));
+    }
+
+    void reserve(RunDefinition run, String... ended) {
+      consent
+          .decide(
+              run,
+              new RunFacts.Data(
+                  RunFacts.Start.UNCHECKED, Optional.empty(), Optional.empty(), Set.of(ended)))
+          .enforce();
+    }
+
+    void spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
+      consent.decide(run, new RunFacts.Update(round, keepers)).enforce();
+    }
+  }
+
+  private Agent budget(String limit) {
+    return new Agent(limit, directory.resolve("budget.txt"));
   }
 
   private RunDefinition run(String id, double epsilon) {
@@ -45,19 +73,19 @@ class BudgetTest {
   @Test
   void aRunIsReservedWholeAndGivesBackUnusedRounds() {
     RunDefinition first = run("tumours-1", 8);
-    budget("8").reserve(first, _ -> false);
-    assertThatThrownBy(() -> budget("8").reserve(run("tumours-2", 8), _ -> false))
+    budget("8").reserve(first);
+    assertThatThrownBy(() -> budget("8").reserve(run("tumours-2", 8)))
         .hasMessageStartingWith(
             "Run tumours-2 needs epsilon 8. Together with tumours-1 that is 12.3, and you allow 8");
     budget("8").spend(first, keepers(1), 4);
-    budget("8").reserve(first, _ -> false);
-    assertThatThrownBy(() -> budget("8").reserve(run("small", 0.1), _ -> false))
+    budget("8").reserve(first);
+    assertThatThrownBy(() -> budget("8").reserve(run("small", 0.1)))
         .hasMessageContaining("you allow 8");
 
     // Half of the rounds leave epsilon 5.3.
-    assertThatThrownBy(() -> budget("8").reserve(run("large", 5.4), "tumours-1"::equals))
+    assertThatThrownBy(() -> budget("8").reserve(run("large", 5.4), "tumours-1"))
         .hasMessageContaining("you allow 8");
-    budget("8").reserve(run("fits", 5.2), "tumours-1"::equals);
+    budget("8").reserve(run("fits", 5.2), "tumours-1");
     // The operator has lied about the end.
     assertThatThrownBy(() -> budget("8").spend(first, keepers(1), 5))
         .hasMessageContaining("you allow 8");
@@ -67,13 +95,13 @@ class BudgetTest {
   void aRoundCountsOnceHoweverOftenItIsSentButAReplayedRunCountsAgain() {
     RunDefinition run = run("r", 8);
     for (int round : new int[] {0, 0, 1, 9, 9, 3}) {
-      budget("8").reserve(run, _ -> false);
+      budget("8").reserve(run);
       budget("8").spend(run, keepers(1), round);
     }
     assertThatThrownBy(() -> budget("8").spend(run, keepers(2), 0)).hasMessageContaining("12.3");
     assertThatThrownBy(() -> budget("8").spend(run, keepers(1), 10))
         .hasMessageContaining("you allow 8");
-    assertThatThrownBy(() -> budget("8").reserve(run("r", 1), _ -> true))
+    assertThatThrownBy(() -> budget("8").reserve(run("r", 1), "r"))
         .hasMessageContaining("Together with r ");
     budget("none").spend(run, keepers(2), 0);
   }
@@ -82,24 +110,24 @@ class BudgetTest {
   void aLimitOfEightLastsForAYearOfMonthlyRuns() {
     for (int month = 1; month <= 12; month++) {
       RunDefinition run = run("month-" + month, 1.9);
-      budget("8").reserve(run, _ -> true);
+      budget("8").reserve(run, "month-" + (month - 1));
       budget("8").spend(run, keepers(month), 9);
     }
-    assertThatThrownBy(() -> budget("8").reserve(run("month-13", 1.9), _ -> true))
+    assertThatThrownBy(() -> budget("8").reserve(run("month-13", 1.9), "month-12"))
         .hasMessageContaining("and 7 more");
   }
 
   @Test
   void theOwnerDecides() {
     RunDefinition bare = RunDefinition.of(Definitions.run("bare").build(), 0);
-    budget(null).reserve(bare, _ -> false);
-    budget("8").reserve(bare, _ -> false);
+    budget(null).reserve(bare);
+    budget("8").reserve(bare);
     assertThat(directory).isEmptyDirectory();
-    assertThatThrownBy(() -> budget("always").reserve(bare, _ -> false))
+    assertThatThrownBy(() -> budget("always").reserve(bare))
         .hasMessageContaining("noise in every run");
-    assertThatThrownBy(() -> budget(null).reserve(run("r", 1), _ -> false))
+    assertThatThrownBy(() -> budget(null).reserve(run("r", 1)))
         .hasMessageContaining("not set a limit");
-    assertThatThrownBy(() -> budget("3 always").reserve(run("r", 8), _ -> false))
+    assertThatThrownBy(() -> budget("3 always").reserve(run("r", 8)))
         .hasMessage("Run r needs epsilon 8, and you allow 3 (--max-epsilon).");
     assertThat(Stream.of("0", "0.0", "-1", "NaN", "yes", "1e9", "always 3"))
         .allSatisfy(
@@ -112,12 +140,10 @@ class BudgetTest {
   void anAgentThatCannotCountStaysAway() throws IOException {
     for (String line : new String[] {"r d k -0.1 5", "r d k NaN 5", "r d k 0.1"}) {
       Files.writeString(directory.resolve("budget.txt"), line);
-      assertThatThrownBy(() -> budget("none").reserve(run("r", 1), _ -> true))
+      assertThatThrownBy(() -> budget("none").reserve(run("r", 1), "r"))
           .hasMessageContaining("is damaged");
     }
-    Budget nowhere =
-        new Budget(
-            directory.resolve("gone/budget.txt"), () -> Optional.of(Budget.Limit.parse("8")));
+    Agent nowhere = new Agent("8", directory.resolve("gone/budget.txt"));
     assertThatThrownBy(() -> nowhere.spend(run("r", 1), keepers(1), 0))
         .hasMessageContaining("cannot be read or written");
   }

@@ -46,9 +46,9 @@ class DifferencingGuardTest {
   }
 
   private Dataset use(Dataset data) {
-    DifferencingGuard lots = new DifferencingGuard(home(), data);
-    Dataset chosen = lots.choose(data.labelled());
-    lots.remember(chosen);
+    DifferencingGuard guard = new DifferencingGuard(home(), data);
+    Dataset chosen = guard.choose(data.labelled());
+    guard.remember(chosen);
     return chosen;
   }
 
@@ -155,11 +155,10 @@ class DifferencingGuardTest {
     table("a,b,class", IntStream.range(0, 60), DifferencingGuardTest::row);
     LocalDataSource data = new LocalDataSource(home(), file, said::add);
     Files.writeString(file, "a,b,cl");
-    assertThat(List.of(data.refresh(said::add), data.refresh(said::add))).containsOnly(false);
+    assertThat(List.of(data.refresh(), data.refresh())).containsOnly(false);
     assertThat(said.getLast()).startsWith("Your earlier data stay in use");
     table("a,b,class", IntStream.range(0, 70), DifferencingGuardTest::row);
-    assertThat(List.of(data.refresh(said::add), data.refresh(said::add)))
-        .containsExactly(false, true);
+    assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
     assertThat(data.newest().size()).isEqualTo(70);
   }
 
@@ -171,14 +170,14 @@ class DifferencingGuardTest {
     LocalDataSource data = new LocalDataSource(home(), file, said::add);
 
     table("a,b,class", IntStream.range(0, 70), DifferencingGuardTest::row);
-    assertThat(data.refreshFor("may", said::add)).isTrue();
+    assertThat(data.refreshFor("may")).isTrue();
     assertThat(data.newest().size()).isEqualTo(70);
-    assertThat(data.refreshFor("june", said::add)).isFalse();
+    assertThat(data.refreshFor("june")).isFalse();
     assertThat(said).noneMatch(line -> line.contains("earlier data"));
 
     Files.writeString(file, "a,b,cl");
     for (String run : List.of("july", "august")) {
-      assertThat(data.refreshFor(run, said::add)).isFalse();
+      assertThat(data.refreshFor(run)).isFalse();
       assertThat(said.getLast()).startsWith("Run " + run + " starts with your earlier data");
     }
   }

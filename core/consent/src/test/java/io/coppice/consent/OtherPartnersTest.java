@@ -3,20 +3,21 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Consent;
+import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -32,16 +33,17 @@ import org.junit.jupiter.params.provider.CsvSource;
 class OtherPartnersTest {
 
   private final Map<String, Partner> byName = new HashMap<>();
-  private PartnerSets sets;
+
   private ConsentPolicy owner;
 
   @BeforeEach
   void answer(@TempDir Path directory) {
-    sets = new PartnerSets(new PartnerHome("a", directory));
-    sets.add(PartnerSets.YES, set("a b c d"));
-    sets.add(PartnerSets.KNOWN, set("e"));
-    sets.add(PartnerSets.NO, set("a b d"));
-    owner = new ConsentPolicy(Consent.ANY, sets);
+    PartnerHome home = new PartnerHome("a", directory);
+    home.rememberLimit("8");
+    owner = new ConsentPolicy(home);
+    owner.remember(PartnerSets.Word.YES, set("a b c d"));
+    owner.remember(PartnerSets.Word.KNOWN, set("e"));
+    owner.remember(PartnerSets.Word.NO, set("a b d"));
   }
 
   private Set<Partner> set(String names) {
@@ -66,8 +68,8 @@ class OtherPartnersTest {
     return RunDefinition.of(hasDifferentialPrivacy ? Partners.withNoise(run, 8) : run, 0);
   }
 
-  private static String outcome(Optional<ConsentPolicy.Objection> objection) {
-    return objection.map(found -> found.reason().name()).orElse("yes");
+  private static String outcome(Decision decision) {
+    return decision.objection().map(found -> found.reason().name()).orElse("yes");
   }
 
   @ParameterizedTest
@@ -83,8 +85,8 @@ class OtherPartnersTest {
   })
   void anotherSetNeedsAYesUnlessNoiseProtectsKnownPartners(String names, String bare, String noisy)
       throws InterruptedException {
-    assertThat(outcome(owner.toRun(null, run(names, false)))).isEqualTo(bare);
-    assertThat(outcome(owner.toRun(null, run(names, true)))).isEqualTo(noisy);
+    assertThat(outcome(owner.decideStart(null, run(names, false)))).isEqualTo(bare);
+    assertThat(outcome(owner.decideStart(null, run(names, true)))).isEqualTo(noisy);
   }
 
   private RunDefinition keptBy(String keepers, String names, int quorum, boolean hasNoise) {
@@ -107,85 +109,82 @@ class OtherPartnersTest {
   void ownerReliesOnlyOnAllKeepersThatItNamed(
       String keepers, String names, int quorum, String bare, String noisy)
       throws InterruptedException {
-    sets.add(PartnerSets.RELY, set("b c"));
-    sets.add(PartnerSets.DISTRUST, set("c d"));
+    owner.remember(PartnerSets.Word.RELY, set("b c"));
+    owner.remember(PartnerSets.Word.DISTRUST, set("c d"));
 
-    assertThat(outcome(owner.toRun(null, keptBy(keepers, names, quorum, false)))).isEqualTo(bare);
-    assertThat(outcome(owner.toRun(null, keptBy(keepers, names, quorum, true)))).isEqualTo(noisy);
+    assertThat(outcome(owner.decideStart(null, keptBy(keepers, names, quorum, false))))
+        .isEqualTo(bare);
+    assertThat(outcome(owner.decideStart(null, keptBy(keepers, names, quorum, true))))
+        .isEqualTo(noisy);
   }
 
   @Test
   void modelWithoutTheOwnKeeperNeedsTheOwnersYes() {
-    sets.add(PartnerSets.YES, set("a b c d"));
+    owner.remember(PartnerSets.Word.YES, set("a b c d"));
     RunDefinition forged = keptBy("b c", "a b c d", 4, false);
-    assertThat(sets.isOwn(forged)).isFalse();
+    assertThat(owner.hasAgreedTo(forged)).isFalse();
 
-    sets.add(PartnerSets.RELY, set("b c"));
+    owner.remember(PartnerSets.Word.RELY, set("b c"));
 
-    assertThat(sets.isOwn(forged)).isTrue();
+    assertThat(owner.hasAgreedTo(forged)).isTrue();
   }
 
   @Test
   void relianceEndsWithAKeepersKey() throws InterruptedException {
-    sets.add(PartnerSets.RELY, set("b c"));
+    owner.remember(PartnerSets.Word.RELY, set("b c"));
     RunDefinition begun = keptBy("b c", "a b c d", 4, true);
-    assertThat(owner.toUpdate(begun)).isEmpty();
+    KeeperKeys keys = new KeeperKeys(ByteBuffer.allocate(4), null, null);
+    RunFacts update = new RunFacts.Update(0, Map.of("b", keys, "c", keys));
+    assertThat(outcome(owner.decide(begun, update))).isEqualTo("yes");
 
-    sets.add(PartnerSets.YES, set("a b c* d"));
+    owner.remember(PartnerSets.Word.YES, set("a b c* d"));
 
-    assertThat(outcome(owner.toUpdate(begun))).isEqualTo("RETIRED");
-    assertThat(outcome(owner.toRun(null, keptBy("b c", "a b c* d", 4, true))))
+    assertThat(outcome(owner.decide(begun, update))).isEqualTo("RETIRED");
+    assertThat(outcome(owner.decideStart(null, keptBy("b c", "a b c* d", 4, true))))
         .isEqualTo("UNANSWERED");
   }
 
   private void assertRuns(String names, String expected) throws InterruptedException {
     for (boolean hasDifferentialPrivacy : List.of(false, true)) {
-      assertThat(outcome(owner.toRun(null, run(names, hasDifferentialPrivacy))))
+      assertThat(outcome(owner.decideStart(null, run(names, hasDifferentialPrivacy))))
           .isEqualTo(expected);
-      assertThat(outcome(owner.toSum(run(names, hasDifferentialPrivacy), set(names))))
+      assertThat(
+              outcome(
+                  owner.decide(run(names, hasDifferentialPrivacy), new RunFacts.Sum(set(names)))))
           .isEqualTo(expected);
     }
   }
 
   @Test
   void replacedKeyNeverComesBackButStaysKnownForOldModels() throws InterruptedException {
-    sets.add(PartnerSets.YES, set("a b c* d"));
-    sets.add(PartnerSets.KNOWN, set("c"));
-    sets.add(PartnerSets.YES, set("a b c d"));
+    owner.remember(PartnerSets.Word.YES, set("a b c* d"));
+    owner.remember(PartnerSets.Word.KNOWN, set("c"));
+    owner.remember(PartnerSets.Word.YES, set("a b c d"));
 
     assertRuns("a b c d", "RETIRED");
     assertRuns("a b c* d", "yes");
     assertThat(set("c")).allMatch(owner::knows);
   }
 
-  @Test
-  void answersOfAnEarlierVersionShowWhoHasLeft() throws InterruptedException {
-    sets.add(PartnerSets.YES, set("a b c"));
-    RunDefinition run = run("a b c d", false);
-    sets.noteEarlierDepartures(List.of(run));
-    assertRuns("a b c d", "yes"); // with a quorum of 3, d may only have been late
-
-    run.definition().getPrivacy().setQuorum(4);
-    sets.noteEarlierDepartures(List.of(run));
-    assertRuns("a b c d", "RETIRED");
-
-    sets.add(PartnerSets.YES, set("a b c d"));
-    assertRuns("a b c d", "yes");
-  }
-
   /** The fourth is late, excluded, or has no agent in the definition. */
   @Test
   void soDoesASumWithoutOneOfThem() {
-    assertThat(outcome(owner.toSum(run("a b c d", false), set("a b c")))).isEqualTo("UNANSWERED");
-    assertThat(outcome(owner.toSum(run("a b c d", true), set("a b c")))).isEqualTo("yes");
+    assertThat(outcome(owner.decide(run("a b c d", false), new RunFacts.Sum(set("a b c")))))
+        .isEqualTo("UNANSWERED");
+    assertThat(outcome(owner.decide(run("a b c d", true), new RunFacts.Sum(set("a b c")))))
+        .isEqualTo("yes");
   }
 
   @Test
-  void aKeeperWithoutATerminalNeedsItsOwnersQuorum() {
-    var keys =
-        set("a b c d").stream().collect(Collectors.toMap(Partner::getName, Partner::getPublicKey));
-    assertThat(Agreements.to(keys).toSum(set("a b c"))).contains(false);
-    assertThat(Agreements.to(keys, 3).toSum(set("a b c"))).contains(true);
-    assertThat(Agreements.to(keys, 3).toRun(set("a b c"))).contains(false);
+  void aKeeperWithoutATerminalNeedsItsOwnersQuorum() throws InterruptedException {
+    IntFunction<ConsentPolicy> keeper =
+        quorum ->
+            ConsentPolicy.of(Terms.TRIAL.with(new Terms.Listed(set("a b c d"), quorum, List.of())));
+    RunFacts sum = new RunFacts.Sum(set("a b c"));
+
+    assertThat(outcome(keeper.apply(4).decide(run("a b c d", false), sum))).isEqualTo("DECLINED");
+    assertThat(outcome(keeper.apply(3).decide(run("a b c d", false), sum))).isEqualTo("yes");
+    assertThat(outcome(keeper.apply(3).decideStart(null, run("a b c", false))))
+        .isEqualTo("DECLINED");
   }
 }

@@ -9,6 +9,7 @@ import io.coppice.schemas.Signatures;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.LocalDate;
 import java.util.List;
 import java.util.Optional;
@@ -27,24 +28,21 @@ class PartnerHomeTest {
   @Test
   void anAnswerHoldsForExactlyOneSetOfKeys() throws IOException {
     PartnerHome home = new PartnerHome("a", directory);
-    PartnerSets sets = new PartnerSets(home);
+    ConsentPolicy consent = new ConsentPolicy(home);
     Partner a = partner("a");
     Partner b = partner("b");
     Partner c = partner("c");
-    sets.add(PartnerSets.YES, Set.of(a, b));
-    home.remember(PartnerHome.CONSENT, true);
-    Files.delete(home.file("sets.txt")); // earlier versions had only partners.txt
-
-    sets.add(PartnerSets.NO, Set.of(a, c));
-    assertThat(sets.knows(c)).isFalse();
-    sets.add(PartnerSets.KNOWN, Set.of(c));
-    assertThat(sets.knows(c)).isTrue();
-    assertThat(sets.toRun(Set.of(a, b))).contains(true);
-    assertThat(sets.toRun(Set.of(a, c))).contains(false);
+    consent.remember(PartnerSets.Word.YES, Set.of(a, b));
+    consent.remember(PartnerSets.Word.NO, Set.of(a, c));
+    assertThat(home.sets().knows(c)).isFalse();
+    consent.remember(PartnerSets.Word.KNOWN, Set.of(c));
+    assertThat(home.sets().knows(c)).isTrue();
+    assertThat(home.sets().toRun(Set.of(a, b))).contains(true);
+    assertThat(home.sets().toRun(Set.of(a, c))).contains(false);
     assertThat(List.of(Set.of(a), Set.of(c), Set.of(a, b, c), Set.of(a, partner("b"))))
-        .allMatch(other -> sets.toRun(other).isEmpty() && sets.toSum(other).isEmpty());
-    sets.add(PartnerSets.YES, Set.of(a, c));
-    assertThat(sets.toRun(Set.of(a, c))).contains(true);
+        .allMatch(other -> home.sets().toRun(other).isEmpty());
+    consent.remember(PartnerSets.Word.YES, Set.of(a, c));
+    assertThat(home.sets().toRun(Set.of(a, c))).contains(true);
   }
 
   @Test
@@ -59,5 +57,26 @@ class PartnerHomeTest {
     assertThatThrownBy(() -> home.connect(invitation, home.member(invitation, Optional.empty())))
         .hasMessageEndingWith("check the proxy localhost:2.");
     assertThat(home.member(invitation, Optional.of("none")).proxy()).isEmpty();
+  }
+
+  @Test
+  void otherUsersCannotReadTheDirectory() throws IOException {
+    PartnerHome home = new PartnerHome("a", directory.resolve("a"));
+    assertThat(home.prepare()).isFalse();
+    home.key();
+    Files.setPosixFilePermissions(home.directory(), PosixFilePermissions.fromString("rwxr-xr-x"));
+
+    assertThat(home.prepare()).as("the owner is told").isTrue();
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(home.directory())))
+        .isEqualTo("rwx------");
+  }
+
+  @Test
+  void anOlderDirectoryStaysUntouched() {
+    PartnerHome home = new PartnerHome("a", directory);
+    home.remember(PartnerHome.CONSENT, true);
+
+    assertThatThrownBy(home::prepare).hasMessageContaining("early development version");
+    assertThat(directory.toFile().list()).containsExactly("consent");
   }
 }

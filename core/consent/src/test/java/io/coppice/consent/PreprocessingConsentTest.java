@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -76,17 +77,22 @@ class PreprocessingConsentTest {
   }
 
   private PartnerHome home(String name) {
-    return new PartnerHome(name, directory.resolve(name));
+    return new PartnerHome("partner-a", directory.resolve(name));
   }
 
-  private LocalDataSource partner(String name, List<String> rows) throws IOException {
+  private record Site(ConsentPolicy consent, LocalDataSource data) {}
+
+  private Site partner(String name, List<String> rows) throws IOException {
     Files.createDirectories(home(name).directory());
     home(name).rememberLimit("8");
     Path file =
         Files.write(
             directory.resolve(name + ".csv"),
             Stream.concat(Stream.of(HEADER), rows.stream()).toList());
-    return new LocalDataSource(home(name), file, said::add);
+    ConsentPolicy consent = new ConsentPolicy(home(name));
+    RunDefinition usual = run(USUAL);
+    consent.remember(PartnerSets.Word.YES, usual.partners());
+    return new Site(consent, new LocalDataSource(home(name), file, said::add));
   }
 
   private RunDefinition run(String data, String privacy) throws IOException {
@@ -101,16 +107,19 @@ class PreprocessingConsentTest {
     return run(data, "privacy=true");
   }
 
-  private Dataset samples(LocalDataSource data, RunDefinition run) {
-    data.checkReading(run, said::add);
-    return (run.hasDifferentialPrivacy()
-            ? data.withNoise(run.id(), List.of(), said::add)
-            : data.of(run, said::add))
-        .fit(run)
-        .train();
+  private static Decision decide(Site site, RunDefinition run, Optional<RunDefinition> statistics) {
+    return site.consent.decide(
+        run,
+        new RunFacts.Data(
+            RunFacts.Start.UNCHECKED, Optional.of(site.data.schema()), statistics, Set.of()));
   }
 
-  private String answer(LocalDataSource data, RunDefinition run) {
+  private Dataset samples(Site site, RunDefinition run) {
+    decide(site, run, Optional.empty()).enforce();
+    return site.data.samplesFor(run).fit(run).train();
+  }
+
+  private String answer(Site data, RunDefinition run) {
     try {
       samples(data, run);
       return "joins";
@@ -136,14 +145,17 @@ class PreprocessingConsentTest {
       throws IOException {
     assertThat(answer(partner("a", rows(100, 30)), run(USUAL))).isEqualTo("joins");
     assertThat(said).contains("  label     label (ill, well)", "  not read  patient_id");
-    LocalDataSource restarted = partner("a", rows(100, 30));
+    Site restarted = partner("a", rows(100, 30));
     RunDefinition other = run(USUAL.replace(before, after));
-    PreprocessingConsent readings = new PreprocessingConsent(home("a"));
+
     assertThat(answer(restarted, other)).isEqualTo("UNANSWERED");
-    assertThat(readings.news(other)).singleElement().asString().contains(shown);
-    readings.remember(other, false);
+    assertThat(restarted.consent.state().preprocessing().changes(other))
+        .singleElement()
+        .asString()
+        .contains(shown);
+    restarted.consent.remember(other, false);
     assertThat(answer(restarted, other)).isEqualTo("CONSENT");
-    readings.remember(other, true);
+    restarted.consent.remember(other, true);
     assertThat(answer(restarted, other)).isEqualTo("joins");
     assertThat(answer(restarted, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
   }
@@ -161,29 +173,29 @@ class PreprocessingConsentTest {
           """)
   void aFirstRunMustMatchWhatWasShown(String before, String after, String answer)
       throws IOException {
-    LocalDataSource data = partner("a", rows(100, 30));
+    Site data = partner("a", rows(100, 30));
     assertThat(answer(data, run(USUAL.replace(before, after)))).isEqualTo(answer);
     assertThat(answer(data, run(USUAL))).isEqualTo("joins");
   }
 
   @Test
   void classesThatNoiseCoversNeedAYesWithoutIt() throws IOException {
-    LocalDataSource data = partner("a", rows(100, 30));
+    Site data = partner("a", rows(100, 30));
     String crafted = USUAL.replace("ill, well", "nobody, well");
     assertThat(answer(data, run(crafted, "privacy.epsilon=1"))).isEqualTo("joins");
     assertThat(answer(data, run(crafted))).isEqualTo("UNANSWERED");
-    assertThat(new PreprocessingConsent(home("a")).news(run(crafted)))
+    assertThat(new ConsentPolicy(home("a")).state().preprocessing().changes(run(crafted)))
         .contains("It leaves out your class ill.");
-    new PreprocessingConsent(home("a")).remember(run(crafted), false);
+    new ConsentPolicy(home("a")).remember(run(crafted), false);
     assertThat(answer(data, run(crafted, "privacy.epsilon=1"))).isEqualTo("joins");
   }
 
   @Test
   void evenAfterAYesTheLimitTellsNoShare() throws IOException {
-    LocalDataSource data = partner("a", rows(125, 31));
+    Site data = partner("a", rows(125, 31));
     for (String limit : List.of("0.247", "0.249")) {
       RunDefinition run = run(USUAL.replace("[ill, well]", "[nobody, well], left-out: " + limit));
-      new PreprocessingConsent(home("a")).remember(run, true);
+      new ConsentPolicy(home("a")).remember(run, true);
       assertThat(answer(data, run)).isEqualTo("joins");
     }
   }
@@ -195,16 +207,16 @@ class PreprocessingConsentTest {
   }
 
   /** A partner that has joined statistics without a question. */
-  private LocalDataSource counted(List<String> rows) throws IOException {
-    LocalDataSource data = partner("a", rows);
+  private Site counted(List<String> rows) throws IOException {
+    Site data = partner("a", rows);
     home("a").rememberLimit("none");
-    data.checkReading(statistics(), said::add);
+    decide(data, statistics(), Optional.empty()).enforce();
     return data;
   }
 
   /** The answer if another partner has steered the statistics to a reading. */
-  private String steered(LocalDataSource data, String reading) throws IOException {
-    data.adoptReading(run(reading), statistics(), said::add);
+  private String steered(Site data, String reading) throws IOException {
+    decide(data, run(reading), Optional.of(statistics()));
     return answer(data, run(reading));
   }
 
@@ -216,7 +228,7 @@ class PreprocessingConsentTest {
   void repeatedStatisticsCoverOneReading() throws IOException {
     String codes = USUAL.replace("number, mean: 50, deviation: 30", "category, values: ['007']");
     assertThat(steered(counted(rows(100, 30)), codes)).isEqualTo("joins");
-    LocalDataSource restarted = counted(rows(100, 30));
+    Site restarted = counted(rows(100, 30));
     assertThat(steered(restarted, USUAL)).isEqualTo("UNANSWERED");
     assertThat(answer(restarted, run(withMean(51)))).isEqualTo("UNANSWERED");
     assertThat(steered(restarted, codes)).isEqualTo("joins");
@@ -224,10 +236,10 @@ class PreprocessingConsentTest {
 
   @Test
   void afterTheFirstReadingOnlyAYesToStatisticsCoversAnother() throws IOException {
-    LocalDataSource data = counted(rows(100, 30));
+    Site data = counted(rows(100, 30));
     assertThat(answer(data, run(USUAL))).isEqualTo("joins");
     assertThat(steered(data, withMean(51))).isEqualTo("UNANSWERED");
-    new PreprocessingConsent(home("a")).remember(statistics(), true);
+    new ConsentPolicy(home("a")).remember(statistics(), true);
     assertThat(steered(data, withMean(51))).as("an open question").isEqualTo("UNANSWERED");
     assertThat(steered(data, withMean(52))).isEqualTo("joins");
     assertThat(steered(data, withMean(53))).isEqualTo("UNANSWERED");
@@ -235,7 +247,7 @@ class PreprocessingConsentTest {
 
   @Test
   void steeredStatisticsDropNoFrequentClassAndNotMostColumns() throws IOException {
-    LocalDataSource data =
+    Site data =
         counted(
             rows(100, 30).stream().map(row -> row.replaceFirst(",0,(\\w+)", ",$1,$1")).toList());
     assertThat(steered(data, USUAL.replace("ill, well", "nobody, well"))).isEqualTo("UNANSWERED");
@@ -245,12 +257,12 @@ class PreprocessingConsentTest {
 
   @Test
   void aLimitOrTrainingWithNoiseMakesStatisticsAQuestion() throws IOException {
-    LocalDataSource data = partner("a", rows(100, 30));
+    Site data = partner("a", rows(100, 30));
     assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
     home("a").rememberLimit("none");
     assertThat(answer(data, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
     assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
-    assertThat(new PreprocessingConsent(home("a")).news(statistics()))
+    assertThat(new ConsentPolicy(home("a")).state().preprocessing().changes(statistics()))
         .anyMatch(line -> line.startsWith("noise: none"));
   }
 
@@ -325,15 +337,15 @@ class PreprocessingConsentTest {
       if (random.nextBoolean()) { // two visits each
         rows = Stream.concat(rows.stream(), rows.stream()).toList();
       }
-      LocalDataSource without = partner("without" + seed, rows);
-      LocalDataSource with = partner("with" + seed, withOneMorePerson(rows, random));
+      Site without = partner("without" + seed, rows);
+      Site with = partner("with" + seed, withOneMorePerson(rows, random));
       String definition = randomDefinition(random);
       RunDefinition run = run(definition, "privacy.epsilon=1");
       String what = "seed " + seed + ": " + definition;
       assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
       answers.add(answer(with, run));
-      new PreprocessingConsent(home("with" + seed)).remember(run, true);
-      new PreprocessingConsent(home("without" + seed)).remember(run, true);
+      new ConsentPolicy(home("with" + seed)).remember(run, true);
+      new ConsentPolicy(home("without" + seed)).remember(run, true);
       assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
       if (answer(with, run).equals("joins")) {
         assertThat(samples(without, run).size()).as("the work, " + what).isEqualTo(rows.size());

@@ -2,6 +2,7 @@ package io.coppice.run;
 
 import static io.coppice.learning.Preconditions.illegal;
 
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.schemas.MaskPublished;
@@ -25,6 +26,9 @@ public interface Algorithm {
 
   /** Its name in a definition. */
   String name();
+
+  /** What its sums show. There is no default, so that no algorithm misses a protection. */
+  Disclosure disclosure();
 
   /** Defaults that replace the usual ones. */
   default List<Choice> defaults() {
@@ -90,6 +94,16 @@ public interface Algorithm {
 
   /** Starts what a reader does with the aggregates. */
   ServerStep server(RunDefinition run);
+
+  /** Whether a run finds the preprocessing for the training run with an id. */
+  default boolean precedes(RunDefinition run, String training) {
+    return false;
+  }
+
+  /** The preprocessing that follows from the last state of a run, if it finds one. */
+  default Optional<DataSpec> preprocessing(RunDefinition run, RunModel last) {
+    return Optional.empty();
+  }
 
   /** What a user of a model must know about it, in sentences. */
   default List<String> remarks(RunDefinition run, TrainedModel model) {

@@ -16,6 +16,8 @@ import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.learning.training.SoloTrainer;
+import io.coppice.run.user.Digests;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
@@ -184,6 +186,21 @@ public record RunDefinition(
   /** How large the updates of a round may be. */
   public UpdateLimits limits(int round) {
     return algorithm().limits(this, round);
+  }
+
+  /** The digest that people compare, in hexadecimal digits. */
+  public String digest() {
+    return Digests.hex(ContentDigest.of(definition));
+  }
+
+  /** Whether its sums are {@link Disclosure#RAW_COUNTS}. */
+  public boolean countsRawValues() {
+    return algorithm().disclosure() == Disclosure.RAW_COUNTS;
+  }
+
+  /** Whether it finds the preprocessing for the training run with an id. */
+  public boolean precedes(String training) {
+    return algorithm().precedes(this, training);
   }
 
   /** Whether aggregates are exact sums ({@link Values.Sum}) instead of means. */

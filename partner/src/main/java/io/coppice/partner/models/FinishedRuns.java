@@ -3,7 +3,6 @@ package io.coppice.partner.models;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.consent.PartnerHome;
-import io.coppice.consent.PartnerSets;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -55,7 +54,7 @@ final class FinishedRuns {
   }
 
   boolean isOwn(RunDefinition run) {
-    return new PartnerSets(home).isOwn(run);
+    return home.sets().isOwn(run, home.partner());
   }
 
   private static String key(RunDefinition run) {

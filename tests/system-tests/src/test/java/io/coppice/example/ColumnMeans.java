@@ -4,6 +4,7 @@ import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
+import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
@@ -21,6 +22,11 @@ public final class ColumnMeans extends SumAlgorithm {
   @Override
   public String name() {
     return "column-means";
+  }
+
+  @Override
+  public Disclosure disclosure() {
+    return Disclosure.POOLED_SUMS;
   }
 
   /** One round: a sum for each input, and the number of rows. */

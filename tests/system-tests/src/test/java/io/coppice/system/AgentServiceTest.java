@@ -11,9 +11,10 @@ import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.EdgeAgent.Phase;
 import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.TrainingRun;
@@ -23,7 +24,6 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -113,7 +113,7 @@ class AgentServiceTest {
             ring.kafka(),
             RunDefinition.of(read.build(), run.since()),
             identity(),
-            () -> AgentData.of(ring.share(AGENT)),
+            _ -> AgentData.of(ring.share(AGENT)),
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(meters, AGENT, run.id()));
@@ -158,7 +158,7 @@ class AgentServiceTest {
 
   private AgentIdentity identity() {
     AgentKey key = AgentKey.inMemory(ring.keys(AGENT));
-    return new AgentIdentity(AGENT, key, Consent.ANY, Optional.empty(), Optional.empty());
+    return new AgentIdentity(AGENT, key, ConsentPolicy.of(Terms.TRIAL));
   }
 
   private AgentService agent(List<String> runs) {

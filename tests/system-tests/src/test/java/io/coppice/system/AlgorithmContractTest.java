@@ -8,6 +8,8 @@ import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.SharedDevice;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -29,7 +31,6 @@ import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
@@ -50,7 +51,6 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -237,7 +237,7 @@ class AlgorithmContractTest {
     AgentKey key = AgentKey.inMemory(ring.keys(agent));
     return ring.startAgent(
         run,
-        new AgentIdentity(agent, key, Consent.TRIAL, Optional.empty(), Optional.empty()),
+        new AgentIdentity(agent, key, ConsentPolicy.of(Terms.TRIAL)),
         Solve.isOf(run.definition())
             ? Gratings.images(ROWS, 4, agent.hashCode())
             : TABLES.get(agent));

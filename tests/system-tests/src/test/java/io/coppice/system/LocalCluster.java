@@ -9,6 +9,8 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.data.Dataset;
 import io.coppice.pruning.PruningService;
@@ -17,7 +19,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
-import io.coppice.run.settings.Consent;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;
@@ -166,8 +167,8 @@ final class LocalCluster extends TestCluster {
         new AgentRunner(
             wayOf(id),
             run,
-            new AgentIdentity(id, key, Consent.TRIAL, Optional.empty(), Optional.empty()),
-            () -> new AgentData(share(id), Optional.of(test), Optional.empty()),
+            new AgentIdentity(id, key, ConsentPolicy.of(Terms.TRIAL)),
+            _ -> new AgentData(share(id), Optional.of(test), Optional.empty()),
             device,
             itsLink,
             new AgentMetrics(agentMeters, id, run.id()));
@@ -184,7 +185,7 @@ final class LocalCluster extends TestCluster {
             wayOf(id),
             run,
             identity,
-            () -> AgentData.of(data),
+            _ -> AgentData.of(data),
             device,
             link,
             new AgentMetrics(agentMeters, id, run.id()));
@@ -197,8 +198,7 @@ final class LocalCluster extends TestCluster {
   AgentService bystander(String id) {
     return new AgentService(
         kafka,
-        new AgentIdentity(
-            id, AgentKey.inMemory(keys(id)), Consent.ANY, Optional.empty(), Optional.empty()),
+        new AgentIdentity(id, AgentKey.inMemory(keys(id)), ConsentPolicy.of(Terms.TRIAL)),
         List.of(),
         run -> AgentData.of(train),
         device,

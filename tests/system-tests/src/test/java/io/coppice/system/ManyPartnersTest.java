@@ -1,34 +1,29 @@
 package io.coppice.system;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
-import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
+import io.coppice.console.join.TerminalApprover;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.partner.PartnerNode;
-import io.coppice.partner.Questions;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.TrustedKeysFile;
-import io.coppice.service.StopSignal;
 import io.coppice.testing.Await;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
+import java.io.Reader;
 import java.io.StringWriter;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -49,11 +44,11 @@ import org.junit.jupiter.api.io.TempDir;
 class ManyPartnersTest {
   private static final String QUESTION = "Do you rely on these keepers?";
 
-  private record Member(PartnerHome home, Log log, StringWriter output) {}
+  private record Member(PartnerHome home, StringWriter output) {}
 
   private final List<Member> members = new ArrayList<>();
-  private final List<Thread> running = new ArrayList<>();
-  private final InputStream terminal = System.in;
+  private final List<PartnerNode> running = new ArrayList<>();
+
   @TempDir private Path directory;
   private LocalCluster ring;
   private Coalition coalition;
@@ -73,16 +68,16 @@ class ManyPartnersTest {
 
   @AfterEach
   void close() throws InterruptedException {
-    System.setIn(terminal);
+
     stop(running);
     relay.close();
     ring.close();
   }
 
-  private static void stop(List<Thread> threads) throws InterruptedException {
-    threads.forEach(Thread::interrupt);
-    for (Thread thread : threads) {
-      thread.join();
+  private static void stop(List<PartnerNode> nodes) throws InterruptedException {
+    for (Thread closing :
+        nodes.stream().map(node -> Thread.ofPlatform().start(node::close)).toList()) {
+      closing.join();
     }
   }
 
@@ -93,13 +88,15 @@ class ManyPartnersTest {
       String name = "p%02d".formatted(p);
       PartnerHome home = new PartnerHome(name, Files.createDirectory(directory.resolve(name)));
       Invitation invitation = coalition.invite(name);
-      Log log = home.connect(invitation, home.member(invitation, Optional.empty()));
-      members.add(new Member(home, log, new StringWriter()));
+      home.connect(invitation, home.member(invitation, Optional.empty()));
+      members.add(new Member(home, new StringWriter()));
 
       set.append(' ').append(TrustedKeysFile.line(name, home.key().getPublic()).replace(' ', ':'));
     }
     for (Member member : members) {
       Files.writeString(member.home.file("sets.txt"), set);
+      member.home.remember(PartnerHome.CONSENT, true);
+      member.home.remember(PartnerHome.ANY_NETWORK, false);
     }
   }
 
@@ -119,24 +116,15 @@ class ManyPartnersTest {
   }
 
   /** The owner answers one question. */
-  private void join(List<Member> some) throws IOException {
+  private void join(List<Member> some) throws IOException, InterruptedException {
     for (Member member : some) {
       PrintWriter out = new PrintWriter(member.output, true);
-      LocalDataSource data =
-          new LocalDataSource(member.home, table(member.home.partner()), out::println);
-      System.setIn(new ByteArrayInputStream("y\n".getBytes(UTF_8)));
-      Questions questions = new Questions(member.home, member.log, out);
       running.add(
-          Thread.ofPlatform()
-              .start(
-                  () -> {
-                    try (StopSignal stop = new StopSignal();
-                        PartnerNode taking = new PartnerNode(member.home, member.log, data, out)) {
-                      taking.run(questions, () -> {}, stop);
-                    } catch (InterruptedException e) {
-                      out.println("stopped");
-                    }
-                  }));
+          PartnerNode.builder(member.home.file(PartnerHome.INVITATION), member.home.directory())
+              .data(table(member.home.partner()))
+              .approver(new TerminalApprover(Reader.of("y\n"), out))
+              .listener(event -> out.println(event.text()))
+              .start());
     }
   }
 

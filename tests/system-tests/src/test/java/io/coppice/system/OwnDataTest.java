@@ -8,6 +8,8 @@ import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -17,7 +19,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.Consent;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -26,7 +27,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -101,12 +101,8 @@ class OwnDataTest {
             ring.kafka(),
             run,
             new AgentIdentity(
-                id,
-                AgentKey.inMemory(Signatures.newKeyPair()),
-                Consent.ANY,
-                Optional.empty(),
-                Optional.empty()),
-            () -> data,
+                id, AgentKey.inMemory(Signatures.newKeyPair()), ConsentPolicy.of(Terms.TRIAL)),
+            _ -> data,
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(new SimpleMeterRegistry(), id, run.id()));

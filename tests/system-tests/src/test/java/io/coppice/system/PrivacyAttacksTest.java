@@ -13,7 +13,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.run.privacy.Unblinder;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.KeeperKeys;
@@ -216,7 +216,9 @@ class PrivacyAttacksTest {
   @Test
   void sumsOfFewSamplesRevealImages() {
     assertThat(imagesInSum(1)).isEqualTo(ALL.length);
-    assertThat(imagesInSum(Consent.LEAST_SAMPLES)).as("of 200 images").isLessThanOrEqualTo(1);
+    assertThat(imagesInSum(DisclosureLimits.LEAST_SAMPLES))
+        .as("of 200 images")
+        .isLessThanOrEqualTo(1);
   }
 
   /** Counts the images in the sum of one step of all agents, with so many samples each. */
@@ -231,7 +233,7 @@ class PrivacyAttacksTest {
    */
   @Test
   void craftedNetworkRevealsImagesInTheSum() {
-    int samples = Consent.LEAST_SAMPLES;
+    int samples = DisclosureLimits.LEAST_SAMPLES;
     List<ParameterTensor> tensors = open.run().layout().tensors();
     ParameterTensor weight = tensors.get(0);
     ParameterTensor bias = tensors.get(1);
@@ -272,7 +274,7 @@ class PrivacyAttacksTest {
     double[] added = new double[bias.size()];
     for (int round = 0; round < 10; round++) {
       boolean asked = round % 2 == 0;
-      float[] sum = sumOfStep(model, Consent.LEAST_SAMPLES, Arrays.copyOf(ALL, 3));
+      float[] sum = sumOfStep(model, DisclosureLimits.LEAST_SAMPLES, Arrays.copyOf(ALL, 3));
       if (asked) {
         add(sum, step(model, zerosAndOnes, zerosAndOnes.size()));
       }

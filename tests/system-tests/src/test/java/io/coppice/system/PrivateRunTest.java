@@ -5,14 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentRunner;
-import io.coppice.agent.PrivacyDemand;
 import io.coppice.audit.Verification;
-import io.coppice.consent.Agreements;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.ContributorsNamed;
@@ -132,19 +130,21 @@ class PrivateRunTest {
 
   /** Starts the agents of a run. Their owners have agreed to all partners together. */
   private List<AgentRunner> startOwned(RunDefinition run, Partners all) {
-    ConsentPolicy owner = new ConsentPolicy(Consent.ANY, Agreements.to(all.known()));
+
     return run.keepers().stream()
         .map(
             partner ->
                 new AgentIdentity(
                     "of-" + partner,
                     AgentKey.inMemory(ring.keys("of-" + partner)),
-                    Consent.ANY,
-                    Optional.of(new PrivacyDemand(owner, List.of(partner))),
-                    Optional.of(
-                        new Budget(
-                            memory.resolve(partner + ".budget"),
-                            () -> Optional.of(Budget.Limit.parse("8"))))))
+                    ConsentPolicy.of(
+                        new Terms(
+                            Terms.Listed.of(all.known(), all.known().size(), List.of(partner)),
+                            false,
+                            Terms.Weights.VERIFIED,
+                            Optional.of(Budget.Limit.parse("8"))),
+                        Optional.empty(),
+                        Optional.of(memory.resolve(partner + ".budget")))))
         .map(identity -> ring.startAgent(run, identity, ring.share("agent-1")))
         .toList();
   }

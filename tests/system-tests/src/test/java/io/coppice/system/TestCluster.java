@@ -6,8 +6,8 @@ import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.consent.Agreements;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.console.CommandRun;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
@@ -15,7 +15,6 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.settings.Consent;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
@@ -106,7 +105,9 @@ abstract class TestCluster implements AutoCloseable {
           new KeeperIdentity(
               partner,
               partners.key(partner),
-              new ConsentPolicy(Consent.TRIAL, Agreements.to(partners.known())),
+              ConsentPolicy.of(
+                  Terms.TRIAL.with(
+                      Terms.Listed.of(partners.known(), partners.known().size(), List.of()))),
               true);
       KeeperService keeper =
           new KeeperService(

@@ -15,7 +15,7 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.TrainingDefaults;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.TextTable;
 import java.io.PrintWriter;
@@ -89,10 +89,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
   }
 
   private static void printIfFew(long people, Dataset data, PrintWriter out) {
-    if (people < Consent.LEAST_SAMPLES) {
+    if (people < DisclosureLimits.LEAST_SAMPLES) {
       out.printf(
           "There are %d different people or samples. A private run needs %d of each partner.%s%n",
-          people, Consent.LEAST_SAMPLES, data.aboutPeople());
+          people, DisclosureLimits.LEAST_SAMPLES, data.aboutPeople());
     }
   }
 

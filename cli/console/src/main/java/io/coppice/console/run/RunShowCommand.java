@@ -4,12 +4,13 @@ import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Digests;
 import io.coppice.run.user.TextTable;
 import io.coppice.run.view.PrivacyGuarantee;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;
@@ -66,7 +67,7 @@ final class RunShowCommand extends Subcommand {
               ? (KnownNetwork.isIn(definition) ? "those of Google's MobileNet" : "somebody's own")
               : "said to follow from round " + from.getRound() + " of run " + from.getRun());
     }
-    String digest = Consent.digest(definition);
+    String digest = Digests.hex(ContentDigest.of(definition));
     out.printf(
         "%nDigest: %s%nTo take part in exactly this run: --run %s --definition %s%n",
         digest, definition.getRunId(), digest);

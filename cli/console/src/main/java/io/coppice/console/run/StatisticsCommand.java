@@ -90,8 +90,7 @@ public final class StatisticsCommand extends Subcommand {
     List<RunDefinition> meant =
         log.runs().reversed().stream()
             .filter(Statistics::isOf)
-            .filter(
-                run -> runId == null || run.id().equals(runId) || Statistics.precedes(run, runId))
+            .filter(run -> runId == null || run.id().equals(runId) || run.precedes(runId))
             .toList();
     return log.states(meant).stream()
         .filter(state -> state.lastClosedRound() == state.run().lastRound())

@@ -6,8 +6,8 @@ import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
-import io.coppice.consent.Agreements;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.Terms;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
@@ -24,7 +24,6 @@ import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.log.Log;
-import io.coppice.run.settings.Consent;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -172,7 +171,8 @@ public final class Federation implements AutoCloseable {
               new KeeperIdentity(
                   name,
                   key(directory, name).pair(),
-                  new ConsentPolicy(Consent.TRIAL, Agreements.to(known, Settings.LEAST_PARTNERS)),
+                  ConsentPolicy.of(
+                      Terms.TRIAL.with(Terms.Listed.of(known, Settings.LEAST_PARTNERS, List.of()))),
                   true),
               created(directory.resolve("keepers").resolve(name)),
               new SimpleMeterRegistry());
@@ -197,11 +197,10 @@ public final class Federation implements AutoCloseable {
     for (int a = 0; a < data.size(); a++) {
       String id = LocalPartners.agentId(a, data.size());
       AgentIdentity identity =
-          new AgentIdentity(
-              id, key(directory, id), Consent.TRIAL, Optional.empty(), Optional.empty());
+          new AgentIdentity(id, key(directory, id), ConsentPolicy.of(Terms.TRIAL));
       AgentMetrics metrics = new AgentMetrics(meters, id, run.id());
       AgentData own = data.get(a);
-      agents.add(new AgentRunner(log, run, identity, () -> own, device, link, metrics));
+      agents.add(new AgentRunner(log, run, identity, _ -> own, device, link, metrics));
     }
     try {
       agents.forEach(AgentRunner::start);

@@ -18,7 +18,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.TrainingDefaults;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
@@ -166,7 +166,7 @@ public final class LocalData {
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     Partitioner named = UserError.reading("--partition", () -> Partitioners.parse(partition));
     boolean needsMinimum = draft.isPrivate() && !draft.hasDifferentialPrivacy();
-    this.partitioner = needsMinimum ? named.withAtLeast(Consent.LEAST_SAMPLES) : named;
+    this.partitioner = needsMinimum ? named.withAtLeast(DisclosureLimits.LEAST_SAMPLES) : named;
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));
     this.sites = new Sites(UserError.reading("--partition", () -> partitioner.sites(train)));
     this.proposal = UserError.reading("--data", train::proposal);
@@ -319,11 +319,11 @@ public final class LocalData {
             .mapToInt(RareValueSuppression::people)
             .min()
             .orElseThrow();
-    if (fewest < Consent.LEAST_SAMPLES) {
+    if (fewest < DisclosureLimits.LEAST_SAMPLES) {
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"
               + " --no-privacy.%s%s",
-          fewest, Consent.LEAST_SAMPLES, sites.adviceIfSmall(), train.aboutPeople());
+          fewest, DisclosureLimits.LEAST_SAMPLES, sites.adviceIfSmall(), train.aboutPeople());
     }
   }
 

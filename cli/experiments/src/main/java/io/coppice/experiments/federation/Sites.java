@@ -5,7 +5,7 @@ import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.run.Choice;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -51,7 +51,7 @@ record Sites(Map<String, int[]> samples) {
 
   /** A sentence to append that names the sites too small for a private run; may be empty. */
   String adviceIfSmall() {
-    List<String> small = below(Consent.LEAST_SAMPLES);
+    List<String> small = below(DisclosureLimits.LEAST_SAMPLES);
     return small.isEmpty() ? "" : " Or join small sites to others: " + DataSpec.listed(small) + ".";
   }
 

@@ -12,7 +12,7 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.UpdateShape;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
@@ -70,7 +70,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
     AgentData fitted = Algorithm.super.prepare(run, data, checkPeople);
     Optional<String> fault =
         run.isPrivate() && !run.hasDifferentialPrivacy()
-            ? Consent.scalingFault(fitted.train(), run.definition())
+            ? DisclosureLimits.scalingFault(fitted.train(), run.definition())
             : Optional.empty();
     if (fault.isPresent()) {
       throw new RefusedException(AbsenceReason.DATA, fault.get());

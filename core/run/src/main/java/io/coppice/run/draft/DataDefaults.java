@@ -12,7 +12,7 @@ import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -134,7 +134,8 @@ public final class DataDefaults {
       return spec;
     }
     // One less leaves room for the rounding.
-    double least = Moments.rounded(Collections.max(spec.shares()) / (Consent.MOST_UNEVEN - 1), 3);
+    double least =
+        Moments.rounded(Collections.max(spec.shares()) / (DisclosureLimits.MOST_UNEVEN - 1), 3);
     return spec.with(
         spec.classes(), spec.shares().stream().map(share -> Math.max(share, least)).toList());
   }

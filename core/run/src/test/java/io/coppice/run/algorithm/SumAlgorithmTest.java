@@ -9,6 +9,7 @@ import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.Disclosure;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
@@ -30,6 +31,11 @@ class SumAlgorithmTest {
     @Override
     public String name() {
       return "two-rounds";
+    }
+
+    @Override
+    public Disclosure disclosure() {
+      return Disclosure.POOLED_SUMS;
     }
 
     @Override

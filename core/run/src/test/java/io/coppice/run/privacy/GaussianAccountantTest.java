@@ -8,7 +8,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.Rules;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
@@ -87,7 +87,7 @@ class GaussianAccountantTest {
     TrainingRun run = run("privacy.epsilon=8").definition();
     assertThat(run.getRounds()).isEqualTo(50);
     assertThat(run.getPruning().getPolicy()).isEqualTo("none");
-    assertThat(Consent.ANY.refusal(run)).isEmpty();
+
     assertThat(
             run("privacy.epsilon=8 model.network=mlp pruning.policy=units")
                 .definition()
@@ -102,7 +102,7 @@ class GaussianAccountantTest {
   void whoOverlooksEpsilonStaysAway() {
     TrainingRun run = run("privacy.epsilon=8").definition();
     run.getPrivacy().setEpsilon(null);
-    assertThat(Consent.TRIAL.refusal(run).orElseThrow()).contains("it must be at least 50");
+    assertThat(Rules.refusal(run).orElseThrow()).contains("it must be at least 50");
   }
 
   @ParameterizedTest

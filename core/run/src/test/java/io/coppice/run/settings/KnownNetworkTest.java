@@ -53,13 +53,13 @@ class KnownNetworkTest {
     assumeTrue(makers.readCopy(makers.path()).isPresent(), "Tests download nothing.");
     TrainingRun run = privateRun(makers.path());
 
-    assertThat(Consent.ANY.refusal(run)).isEmpty();
+    assertThat(KnownNetwork.isIn(run)).isTrue();
+    assertThat(Rules.refusal(run)).isEmpty();
   }
 
   @Test
   void otherWeightsInThatGraphNeedTrust() throws IOException {
-    assertThat(Consent.ANY.refusal(lookalike(_ -> {})).orElseThrow())
-        .contains("a network of its own");
+    assertThat(KnownNetwork.isIn(lookalike(_ -> {}))).isFalse();
   }
 
   @Test

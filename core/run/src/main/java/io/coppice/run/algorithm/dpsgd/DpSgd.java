@@ -4,6 +4,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateLimits;
@@ -23,6 +24,11 @@ public final class DpSgd extends NetworkAlgorithm {
   @Override
   public String name() {
     return "dpsgd";
+  }
+
+  @Override
+  public Disclosure disclosure() {
+    return Disclosure.POOLED_SUMS;
   }
 
   @Override

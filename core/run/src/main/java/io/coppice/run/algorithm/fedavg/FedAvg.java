@@ -3,6 +3,7 @@ package io.coppice.run.algorithm.fedavg;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.Disclosure;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateLimits;
@@ -23,6 +24,11 @@ public final class FedAvg extends NetworkAlgorithm {
   @Override
   public String name() {
     return "fedavg";
+  }
+
+  @Override
+  public Disclosure disclosure() {
+    return Disclosure.POOLED_SUMS;
   }
 
   @Override

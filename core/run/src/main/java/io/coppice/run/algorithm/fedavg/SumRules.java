@@ -1,7 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.run.Problems;
-import io.coppice.run.settings.Consent;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Kind;
 import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Settings;
@@ -43,12 +43,12 @@ final class SumRules {
     LocalTraining training = run.getTraining();
     long samples = (long) training.getLocalSteps() * training.getBatchSize();
     rules.expect(
-        samples >= Consent.LEAST_SAMPLES,
+        samples >= DisclosureLimits.LEAST_SAMPLES,
         "training.local-steps",
         "training.local-steps times training.batch is %d; in a private run it must be at least %d,"
             + " or the sum could show single samples.",
         samples,
-        Consent.LEAST_SAMPLES);
+        DisclosureLimits.LEAST_SAMPLES);
 
     double rate = training.getLearningRate();
     double server = training.getServerLearningRate();
@@ -108,13 +108,13 @@ final class SumRules {
     rules.expect(
         !training.getClassWeights()
             || shares.isEmpty()
-            || Collections.max(shares) <= Consent.MOST_UNEVEN * Collections.min(shares),
+            || Collections.max(shares) <= DisclosureLimits.MOST_UNEVEN * Collections.min(shares),
         "data.shares",
         "data.shares goes from %.3g to %.3g; in a private run with training.class-weights, no class may"
             + " be more than %.0f times as frequent as another, or the sum could show samples of a"
             + " rare one.",
         shares.isEmpty() ? 0 : Collections.min(shares),
         shares.isEmpty() ? 0 : Collections.max(shares),
-        Consent.MOST_UNEVEN);
+        DisclosureLimits.MOST_UNEVEN);
   }
 }

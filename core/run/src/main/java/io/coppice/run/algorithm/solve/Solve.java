@@ -13,6 +13,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
 import io.coppice.run.RefusedException;
@@ -57,6 +58,11 @@ public final class Solve extends NetworkAlgorithm {
   @Override
   public String name() {
     return NAME;
+  }
+
+  @Override
+  public Disclosure disclosure() {
+    return Disclosure.SUMS_BY_CLASS;
   }
 
   public static boolean isOf(TrainingRun run) {

@@ -8,14 +8,17 @@ import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.run.AgentData;
+import io.coppice.run.Disclosure;
 import io.coppice.run.LogData;
 import io.coppice.run.Problems;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.IntConsumer;
 
 /**
@@ -35,6 +38,11 @@ public final class Statistics extends SumAlgorithm {
     return NAME;
   }
 
+  @Override
+  public Disclosure disclosure() {
+    return Disclosure.RAW_COUNTS;
+  }
+
   /** Whether a run has this algorithm. */
   public static boolean isOf(RunDefinition run) {
     return NAME.equals(run.definition().getAlgorithm());
@@ -45,9 +53,14 @@ public final class Statistics extends SumAlgorithm {
     return training.substring(0, Math.min(training.length(), LONGEST_STEM)) + "-" + NAME;
   }
 
-  /** Whether a run has the statistics for the training run with an id. */
-  public static boolean precedes(RunDefinition run, String training) {
-    return isOf(run) && run.id().replaceFirst("-\\d+$", "").equals(idBefore(training));
+  @Override
+  public boolean precedes(RunDefinition run, String training) {
+    return run.id().replaceFirst("-\\d+$", "").equals(idBefore(training));
+  }
+
+  @Override
+  public Optional<DataSpec> preprocessing(RunDefinition run, RunModel last) {
+    return Optional.of(read(run, totals(run, last)).proposal().spec());
   }
 
   @Override

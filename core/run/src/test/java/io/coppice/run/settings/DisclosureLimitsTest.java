@@ -1,7 +1,6 @@
 package io.coppice.run.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -9,7 +8,6 @@ import io.coppice.learning.data.PixelScaling;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;
-import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
@@ -20,14 +18,13 @@ import java.nio.ByteBuffer;
 import java.time.LocalDate;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Agents and keepers refuse private runs whose sums could show single people. */
-class ConsentTest {
+class DisclosureLimitsTest {
 
   private static final Partners PARTNERS = new Partners("east", "north", "west");
 
@@ -42,13 +39,13 @@ class ConsentTest {
   }
 
   private static void refuses(String part, Consumer<TrainingRun.Builder> change) {
-    assertThat(Consent.ANY.refusal(privateRun(change)))
+    assertThat(Rules.refusal(privateRun(change)))
         .hasValueSatisfying(sentence -> assertThat(sentence).contains(part));
   }
 
   @Test
   void sumsMustNotShowSinglePeople() {
-    assertThat(Consent.ANY.refusal(privateRun(run -> {}))).isEmpty();
+    assertThat(Rules.refusal(privateRun(run -> {}))).isEmpty();
     refuses("training.batch is 49;", run -> samples(run, 7, 7));
     refuses("asks all agents", run -> run.getParticipation().setParticipants(2));
     refuses("together goes from 0.100 to 0.000100;", run -> decay(run, 0.4642));
@@ -60,7 +57,7 @@ class ConsentTest {
     refuses("training.batch is 9;", run -> samples(run, 6, 9));
     refuses("privacy.range is 0.0500;", run -> run.getPrivacy().setRange(0.05));
     refuses("privacy.range is 200;", run -> run.getPrivacy().setRange(200));
-    refuses("data.shares goes from 0.00100 to 0.999", ConsentTest::withARareClass);
+    refuses("data.shares goes from 0.00100 to 0.999", DisclosureLimitsTest::withARareClass);
   }
 
   private static void withARareClass(TrainingRun.Builder run) {
@@ -85,31 +82,6 @@ class ConsentTest {
   }
 
   @Test
-  void ownersMayAskForMoreSamples() {
-    Consent careful = Consent.ANY.withSamples(300);
-    TrainingRun run = privateRun(r -> samples(r, 5, 50));
-    assertThat(careful.refusal(run)).get().asString().contains("uses only 250 samples");
-    assertThat(careful.refusal(299)).isPresent();
-    assertThat(careful.refusal(300)).isEmpty();
-  }
-
-  /** Crafted weights could let each neuron answer to a single sample. */
-  @Test
-  void weightsOfSomebodyNeedConsent() {
-    TrainingRun run =
-        privateRun(r -> r.setModel(new ModelDefinition(List.of(), null, null, false)));
-    String digest = Consent.digest(run);
-    assertThat(Consent.ANY.refusal(run))
-        .get()
-        .asString()
-        .contains("--definition " + digest.substring(0, 16));
-    assertThat(Consent.to(digest.substring(0, 16).toUpperCase(Locale.ROOT)).refusal(run)).isEmpty();
-    assertThat(Consent.to("0123456789abcdef").refusal(run)).isPresent();
-    assertThat(Consent.to("0123456789abcdef").refusal(Definitions.run("open").build())).isPresent();
-    assertThatIllegalArgumentException().isThrownBy(() -> Consent.to("0123"));
-  }
-
-  @Test
   void scalingMustFitTheData() {
     assertThat(scaling("mlp", 0.4, 0.3)).isEmpty();
     assertThat(scaling("lenet5", 0.8, 0.001)).get().asString().contains("check its unit");
@@ -120,7 +92,7 @@ class ConsentTest {
     assertThat(scaling("lenet5", 1.5, 0.3)).isEmpty();
     // Words need no scaling, even if nearly all samples have the same.
     Dataset words = ages(1, 1, 1, 1, 1, 1, 1, 1, 1, 0);
-    assertThat(Consent.scalingFault(words, Definitions.run("words").build())).isEmpty();
+    assertThat(DisclosureLimits.scalingFault(words, Definitions.run("words").build())).isEmpty();
   }
 
   private static Optional<String> scaling(String network, double mean, double deviation) {
@@ -129,7 +101,7 @@ class ConsentTest {
         Definitions.run("ages")
             .setArchitecture(new Architecture(network, List.of(1, 28, 28), 2))
             .build();
-    return Consent.scalingFault(ages.fit(scaledBy(mean, deviation)), run);
+    return DisclosureLimits.scalingFault(ages.fit(scaledBy(mean, deviation)), run);
   }
 
   private static Dataset ages(float... values) {

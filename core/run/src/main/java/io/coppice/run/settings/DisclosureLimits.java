@@ -1,6 +1,5 @@
 package io.coppice.run.settings;
 
-import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.learning.data.Dataset;
@@ -8,23 +7,18 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.user.Digests;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * What an agent or a keeper takes part in. Its owner can name the one definition that it has read.
- *
- * @param definition the first digits of its digest; empty for any
- * @param samples that an agent must have, and use in a round, before it joins a private run
+ * Limits on the data of private runs without noise. They make attacks harder, but guarantee
+ * nothing.
  */
-public record Consent(Optional<String> definition, int samples) {
+public final class DisclosureLimits {
 
   /**
    * Samples that an agent must have, and use in a round. From sums of single samples, every image
@@ -34,14 +28,6 @@ public record Consent(Optional<String> definition, int samples) {
 
   /** Largest ratio of two class shares. Weights are its root, so a sample may count tenfold. */
   public static final double MOST_UNEVEN = 100;
-
-  /** Takes part in every run, except for private ones that start from weights of somebody. */
-  public static final Consent ANY = new Consent(Optional.empty(), LEAST_SAMPLES);
-
-  /** Takes part in every run: for a trial, in which one person is everybody. */
-  public static final Consent TRIAL = new Consent(Optional.of(""), LEAST_SAMPLES);
-
-  private static final int LEAST_DIGITS = 16;
 
   /** Partners differ, but the means of their data are rarely so far apart. */
   private static final int FAR_DEVIATIONS = 6;
@@ -57,65 +43,7 @@ public record Consent(Optional<String> definition, int samples) {
 
   private static final int SCALING_SAMPLES = 1000;
 
-  /**
-   * Consent to one definition.
-   *
-   * @param digits of its digest
-   * @throws IllegalArgumentException if these are no digits of a digest
-   */
-  public static Consent to(String digits) {
-    String lower = digits.toLowerCase(Locale.ROOT);
-    checkArgument(
-        lower.matches("[0-9a-f]{16,64}"),
-        "'%s' is not a digest; it must be %d to 64 hexadecimal digits, from 'coppice run show'.",
-        digits,
-        LEAST_DIGITS);
-    return new Consent(Optional.of(lower), LEAST_SAMPLES);
-  }
-
-  /** The same, with another number of samples. */
-  public Consent withSamples(int least) {
-    return new Consent(definition, least);
-  }
-
-  /** The digest that people compare. */
-  public static String digest(TrainingRun run) {
-    return Digests.hex(ContentDigest.of(run));
-  }
-
-  /** Why a run is none to take part in, in one sentence; empty if it is. */
-  public Optional<String> refusal(TrainingRun run) {
-    String digest = digest(run);
-    if (definition.isPresent() && !digest.startsWith(definition.get())) {
-      return Optional.of(
-          "Run %s has the definition %s, but --definition allows only %s."
-              .formatted(run.getRunId(), digest.substring(0, LEAST_DIGITS), definition.get()));
-    }
-    if (run.getPrivacy() == null || RunDefinition.hasDifferentialPrivacy(run)) {
-      return Optional.empty(); // noise protects against any settings and any weights
-    }
-    if (run.getModel() != null && definition.isEmpty() && !KnownNetwork.isIn(run)) {
-      return Optional.of(
-          ("Private run %s has a network of its own, whose weights could make sums show single"
-                  + " samples: read 'coppice run show %s', and allow it with --definition %s.")
-              .formatted(run.getRunId(), run.getRunId(), digest.substring(0, LEAST_DIGITS)));
-    }
-    int used =
-        RunDefinition.hasExactSums(run) // exact sums are over all samples
-            ? samples
-            : run.getTraining().getLocalSteps() * run.getTraining().getBatchSize();
-    return Rules.refusal(run)
-        .or(() -> tooFew("Run " + run.getRunId() + " uses only %d samples of an agent", used));
-  }
-
-  /**
-   * Why an agent must not take part in a private run.
-   *
-   * @param own the people in its data, without those that the run leaves out
-   */
-  public Optional<String> refusal(int own) {
-    return tooFew("The run can use only %d samples of different people", own);
-  }
+  private DisclosureLimits() {}
 
   /**
    * Why an agent must not train on data that a private run has scaled. If samples hardly differ, or
@@ -181,13 +109,5 @@ public record Consent(Optional<String> definition, int samples) {
                         + " could show single samples: check its unit.",
                     fitted.samples().channelName(channel), FAR_DEVIATIONS))
         .findFirst();
-  }
-
-  private Optional<String> tooFew(String what, int found) {
-    return unless(
-        found >= samples,
-        what + "; in a private run there must be at least %d, or the sum could show them.",
-        found,
-        samples);
   }
 }

@@ -1,0 +1,421 @@
+package io.coppice.consent;
+
+import io.coppice.consent.Decision.Ask;
+import io.coppice.consent.Decision.Join;
+import io.coppice.consent.Decision.Objection;
+import io.coppice.consent.Decision.Refuse;
+import io.coppice.consent.Decision.Subject;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.settings.Rules;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.Partner;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+
+/**
+ * Decides whether a partner takes part in a run. It reads no terminal, file, log or clock; {@link
+ * ConsentPolicy} gathers the facts, and stores the result.
+ */
+/*
+ * Each rule returns empty if it has no objection. Their order matters, because the operator learns
+ * the reason of the first objection: no rule looks at the data before partners and definition have
+ * passed, and a run that waits for its owner reserves no budget.
+ */
+public final class ConsentRules {
+
+  private static final int SHOWN_DIGITS = 16;
+
+  private final RunDefinition run;
+  private final Terms terms;
+  private final PartnerSets sets;
+  private ConsentState state;
+
+  private ConsentRules(RunDefinition run, ConsentState state) {
+    this.run = run;
+    this.state = state;
+    this.terms = state.terms();
+    this.sets = state.sets();
+  }
+
+  /** The same arguments always give the same decision. */
+  public static Decision decide(RunDefinition run, ConsentState state, RunFacts facts) {
+    ConsentRules rules = new ConsentRules(run, state);
+    return rules.check(facts).orElseGet(() -> new Join(rules.state));
+  }
+
+  private Optional<Decision> check(RunFacts facts) {
+    return switch (facts) {
+      case RunFacts.Review _ -> coalition().or(this::answeredPreprocessing).or(this::answeredLimit);
+      case RunFacts.Start start -> coalition().or(this::namedDefinition).or(() -> recipe(start));
+      case RunFacts.Data data ->
+          check(data.start())
+              .or(this::requiredNoise)
+              .or(this::namedCounts)
+              .or(() -> data.schema().flatMap(schema -> preprocessing(schema, data.statistics())))
+              .or(() -> charge(budget -> budget.reserve(run, data.endedRuns())));
+      case RunFacts.Cohort(int people) ->
+          enough(
+              AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
+      case RunFacts.Update(int round, var keepers) ->
+          unkept().or(() -> charge(budget -> budget.spend(run, keepers, round)));
+      case RunFacts.Resume(boolean hasSeenEnd) -> memory().or(() -> rollback(hasSeenEnd));
+      case RunFacts.Sum(var partners) -> memory().or(() -> sum(partners));
+    };
+  }
+
+  /**
+   * Whether the owner had agreed to a run. A partner who has left since then changes nothing.
+   *
+   * @param runsPreprocess false if the owner's own code turns its data into inputs
+   */
+  static boolean wasAgreed(RunDefinition run, ConsentState state, boolean runsPreprocess) {
+    ConsentRules rules = new ConsentRules(run, state);
+    if (!run.isPrivate()) {
+      return state.terms().allowsOpenRuns();
+    }
+    return rules
+            .partners()
+            .or(rules::keepers)
+            .or(rules::requiredNoise)
+            .or(rules::answeredPreprocessing)
+            .isEmpty()
+        && (!runsPreprocess || state.preprocessing().allows(run))
+        && (state.budget().hasSpent(run)
+            || rules.charge(budget -> budget.reserve(run, Set.of())).isEmpty());
+  }
+
+  // Partners
+
+  private Optional<Decision> coalition() {
+    if (run.isPrivate()) {
+      return demandedKeepers().or(this::memory).or(this::partners).or(this::keepers);
+    }
+    return refuseIf(
+        !terms.allowsOpenRuns(),
+        AbsenceReason.PRIVACY,
+        "Run %s is open: everybody could read this agent's updates; it takes part in private runs only (--privacy required).",
+        run.id());
+  }
+
+  private Optional<Decision> demandedKeepers() {
+    List<String> demanded =
+        terms.peers() instanceof Terms.Listed listed ? listed.keepers() : List.of();
+    return demanded.stream()
+        .filter(keeper -> !run.keepers().contains(keeper))
+        .findFirst()
+        .flatMap(
+            keeper ->
+                refuse(
+                    AbsenceReason.PRIVACY,
+                    "Run %s has no keeper %s, which this agent demands.",
+                    run.id(),
+                    keeper));
+  }
+
+  /** What the owner knows better than the log. It also counts for runs that have begun. */
+  private Optional<Decision> memory() {
+    boolean isLost = state.lostRuns().contains(run.id());
+    Set<Partner> retired = sets.retired(run.partners());
+    if (retired.isEmpty()) {
+      return rollback(isLost);
+    }
+    Objection why =
+        new Objection(
+            AbsenceReason.RETIRED,
+            "You stay out of run %s: it has replaced or withdrawn keys of %s."
+                .formatted(run.id(), PartnerSets.names(retired)));
+    return isLost || sets.hasReplaced(retired)
+        ? Optional.of(new Refuse(state, why))
+        : ask(why, Subject.PARTNERS, run.partners());
+  }
+
+  private Optional<Decision> rollback(boolean isFound) {
+    return refuseIf(
+        isFound,
+        AbsenceReason.RESTORED,
+        "You stay out of run %s: the log went back, and you know another seal for this name.",
+        run.id());
+  }
+
+  /**
+   * Sums with and without a partner allow a differencing attack, so owners agree to whole sets.
+   * Under noise, it is enough that they know every key.
+   */
+  private Optional<Decision> partners() {
+    Set<Partner> all = run.partners();
+    boolean isCovered = run.hasDifferentialPrivacy() && all.stream().allMatch(state::knows);
+    Optional<Boolean> answer =
+        switch (terms.peers()) {
+          case Terms.Anybody _ -> Optional.of(true);
+          case Terms.Listed listed -> Optional.of(isCovered || listed.partners().equals(all));
+          case Terms.Asked _ ->
+              sets.toRun(all).or(() -> isCovered ? Optional.of(true) : Optional.empty());
+        };
+    return agreement(Subject.PARTNERS, all, answer);
+  }
+
+  private Optional<Decision> sum(Set<Partner> partners) {
+    if (run.hasDifferentialPrivacy()) {
+      return Optional.empty();
+    }
+    Optional<Boolean> answer =
+        terms.peers() instanceof Terms.Listed listed
+            ? Optional.of(partners.size() >= listed.quorum())
+            : sets.toRun(partners);
+    return agreement(Subject.PARTNERS, partners, answer);
+  }
+
+  private Optional<Decision> keepers() {
+    if (!terms.reliesOnOthers(run)) {
+      return Optional.empty();
+    }
+    Set<Partner> keepers = PartnerSets.keepers(run);
+    return refuseIf(
+            allowsPartialSums(run),
+            AbsenceReason.CONSENT,
+            "You stay out of run %s: its sums may lack a partner, and it has neither noise nor your keeper.",
+            run.id())
+        .or(() -> agreement(Subject.KEEPERS, keepers, sets.toKeepers(keepers)));
+  }
+
+  /** Whether a run allows sums without noise that lack a partner. Only a keeper can refuse one. */
+  private static boolean allowsPartialSums(RunDefinition run) {
+    return !run.hasDifferentialPrivacy()
+        && run.definition().getPrivacy().getQuorum() < run.partners().size();
+  }
+
+  /** A partner without a keeper cannot halt a run, so its agent checks before each update. */
+  private Optional<Decision> unkept() {
+    return terms.reliesOnOthers(run) ? memory().or(this::keepers) : Optional.empty();
+  }
+
+  private Optional<Decision> agreement(
+      Subject subject, Set<Partner> partners, Optional<Boolean> answer) {
+    if (answer.orElse(false)) {
+      return Optional.empty();
+    }
+    String what = subject == Subject.KEEPERS ? "rely on these keepers" : "exactly these partners";
+    String sentence =
+        "Run %s waits: you have not agreed to %s and their keys: %s."
+            .formatted(run.id(), what, PartnerSets.names(partners));
+    AbsenceReason reason = answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED;
+    return ask(new Objection(reason, sentence), subject, partners);
+  }
+
+  // The definition
+
+  private Optional<Decision> namedDefinition() {
+    return terms
+        .definition()
+        .filter(named -> !run.digest().startsWith(named))
+        .flatMap(
+            named ->
+                refuse(
+                    AbsenceReason.CONSENT,
+                    "Run %s has the definition %s, but --definition allows only %s.",
+                    run.id(),
+                    shortDigest(),
+                    named));
+  }
+
+  private Optional<Decision> recipe(RunFacts.Start start) {
+    if (!run.isPrivate() || run.hasDifferentialPrivacy()) {
+      return Optional.empty(); // noise protects the samples against any settings and weights
+    }
+    return (checksLink() ? link(start) : foreignWeights())
+        .or(() -> Rules.refusal(run.definition()).flatMap(this::decline))
+        .or(this::samplesPerRound);
+  }
+
+  /** Whether the decision depends on {@link RunFacts.Start}, which takes a whole audit to find. */
+  static boolean needsLink(RunDefinition run, ConsentState state) {
+    ConsentRules rules = new ConsentRules(run, state);
+    return run.isPrivate()
+        && !run.hasDifferentialPrivacy()
+        && rules.checksLink()
+        && rules.coalition().isEmpty();
+  }
+
+  private boolean checksLink() {
+    if (run.continuesFrom().isEmpty()
+        || terms.definition().isPresent()
+        || terms.peers() instanceof Terms.Anybody) {
+      return false;
+    }
+    // This owner may trust the operator's weights, but those who rely on its keeper may not.
+    boolean checksForOthers =
+        run.keepers().size() < run.partners().size() && !terms.reliesOnOthers(run);
+    return terms.weights() == Terms.Weights.VERIFIED || checksForOthers;
+  }
+
+  /** Invented partners could have trained any weights. */
+  private Optional<Decision> link(RunFacts.Start start) {
+    String subject =
+        "Run %s continues run %s".formatted(run.id(), run.continuesFrom().orElseThrow().getRun());
+    if (start.earlier().isEmpty()) {
+      return decline(subject + ", which the log lacks.");
+    }
+    List<Partner> strangers =
+        start.earlier().get().partners().stream().filter(one -> !state.knows(one)).toList();
+    return strangers.isEmpty()
+        ? start.linkFault().flatMap(this::decline)
+        : decline(
+            subject
+                + ", which had partners that you do not know: "
+                + PartnerSets.names(strangers)
+                + ".");
+  }
+
+  private Optional<Decision> foreignWeights() {
+    boolean isTrusted = terms.weights() == Terms.Weights.ANY || terms.definition().isPresent();
+    return refuseIf(
+        !isTrusted && run.definition().getModel() != null && !KnownNetwork.isIn(run.definition()),
+        AbsenceReason.CONSENT,
+        "Private run %s has a network of its own, whose weights could make sums show single"
+            + " samples: read 'coppice run show %1$s', and allow it with --definition %s.",
+        run.id(),
+        shortDigest());
+  }
+
+  private Optional<Decision> samplesPerRound() {
+    var training = run.definition().getTraining();
+    long used = (long) training.getLocalSteps() * training.getBatchSize();
+    return run.hasExactSums() // these are over all samples
+        ? Optional.empty()
+        : enough(
+            AbsenceReason.CONSENT, "Run " + run.id() + " uses only %d samples of an agent", used);
+  }
+
+  private Optional<Decision> enough(AbsenceReason reason, String what, long found) {
+    return refuseIf(
+        found < terms.samples(),
+        reason,
+        what + "; in a private run there must be at least %d, or the sum could show them.",
+        found,
+        terms.samples());
+  }
+
+  private String shortDigest() {
+    return run.digest().substring(0, SHOWN_DIGITS);
+  }
+
+  // Preprocessing
+
+  /** Counts have no noise, even if the training after them has. */
+  private Optional<Decision> namedCounts() {
+    return refuseIf(
+        run.countsRawValues()
+            && terms.countingRuns().filter(named -> !named.contains(run.id())).isPresent(),
+        AbsenceReason.CONSENT,
+        "Run %s asks for statistics without noise; to allow that, add it to --run.",
+        run.id());
+  }
+
+  private Optional<Decision> preprocessing(
+      ExpectedSchema schema, Optional<RunDefinition> statistics) {
+    if (!(terms.peers() instanceof Terms.Asked)) {
+      return terms.allowsOpenRuns() || terms.definition().isPresent()
+          ? Optional.empty()
+          : usualPreprocessing(schema);
+    }
+    boolean limitsEpsilon = terms.limit().filter(Budget.Limit::isFinite).isPresent();
+    try {
+      state = state.with(state.preprocessing().consider(run, schema, statistics, limitsEpsilon));
+    } catch (DataFormatException e) {
+      return refuse(
+          AbsenceReason.DATA, "Run %s cannot use your data: %s", run.id(), e.getMessage());
+    }
+    return answeredPreprocessing();
+  }
+
+  private Optional<Decision> usualPreprocessing(ExpectedSchema schema) {
+    List<String> differences =
+        run.countsRawValues()
+            ? schema.differencesOfStatistics(run.dataSpec())
+            : schema.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
+    return refuseIf(
+        !differences.isEmpty(),
+        AbsenceReason.CONSENT,
+        "Run %s reads the data in an unusual way. %s Read 'coppice run show %1$s', and allow it with --definition %s.",
+        run.id(),
+        String.join(" ", differences),
+        run.digest());
+  }
+
+  private Optional<Decision> answeredPreprocessing() {
+    if (!state.preprocessing().needsYes(run)) {
+      return Optional.empty();
+    }
+    Objection why =
+        state.preprocessing().isDeclined(run)
+            ? new Objection(
+                AbsenceReason.CONSENT,
+                "You stay out of run %s: you have said no to how it reads your data."
+                    .formatted(run.id()))
+            : unanswered("agreed to how it reads your data");
+    return ask(why, Subject.PREPROCESSING, Set.of());
+  }
+
+  // Differential privacy
+
+  private Optional<Decision> requiredNoise() {
+    return refuseIf(
+        !run.hasDifferentialPrivacy() && terms.limit().filter(Budget.Limit::always).isPresent(),
+        AbsenceReason.BUDGET,
+        "Run %s has no privacy.epsilon, and you want noise in every run.",
+        run.id());
+  }
+
+  private Optional<Decision> answeredLimit() {
+    return run.hasDifferentialPrivacy() && terms.limit().isEmpty()
+        ? ask(unanswered("set a limit for epsilon"), Subject.EPSILON, Set.of())
+        : Optional.empty();
+  }
+
+  private Optional<Decision> charge(UnaryOperator<Budget> change) {
+    if (!run.hasDifferentialPrivacy() || terms.limit().isEmpty()) {
+      return answeredLimit();
+    }
+    Budget changed = change.apply(state.budget());
+    Optional<String> excess = changed.excess(run, terms.limit().get());
+    if (excess.isEmpty()) {
+      state = state.with(changed);
+    }
+    return excess.flatMap(sentence -> refuse(AbsenceReason.BUDGET, "%s", sentence));
+  }
+
+  // Decisions
+
+  private Objection unanswered(String what) {
+    return new Objection(
+        AbsenceReason.UNANSWERED, "Run %s waits: you have not %s.".formatted(run.id(), what));
+  }
+
+  /** Options are fixed answers, so their owner is never asked. */
+  private Optional<Decision> ask(Objection why, Subject subject, Set<Partner> partners) {
+    return Optional.of(
+        terms.peers() instanceof Terms.Asked
+            ? new Ask(state, why, subject, partners)
+            : new Refuse(state, why));
+  }
+
+  private Optional<Decision> decline(String sentence) {
+    return refuse(AbsenceReason.CONSENT, "%s", sentence);
+  }
+
+  private Optional<Decision> refuseIf(
+      boolean applies, AbsenceReason reason, String format, Object... values) {
+    return applies ? refuse(reason, format, values) : Optional.empty();
+  }
+
+  private Optional<Decision> refuse(AbsenceReason reason, String format, Object... values) {
+    return Optional.of(
+        new Refuse(state, new Objection(reason, String.format(Locale.ROOT, format, values))));
+  }
+}

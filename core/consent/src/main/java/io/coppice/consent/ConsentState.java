@@ -1,0 +1,47 @@
+package io.coppice.consent;
+
+import io.coppice.schemas.Partner;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * All that a partner has agreed to, seen and spent. Immutable.
+ *
+ * @param lostRuns ids of runs of which the partner has seen more than the log has now
+ */
+public record ConsentState(
+    Terms terms,
+    PartnerSets sets,
+    Set<String> lostRuns,
+    PreprocessingConsent preprocessing,
+    Budget budget) {
+
+  /** The state of a partner without a past. */
+  static ConsentState of(Terms terms) {
+    return new ConsentState(
+        terms,
+        new PartnerSets(List.of()),
+        Set.of(),
+        new PreprocessingConsent(Map.of()),
+        Budget.UNUSED);
+  }
+
+  ConsentState with(PartnerSets changed) {
+    return new ConsentState(terms, changed, lostRuns, preprocessing, budget);
+  }
+
+  ConsentState with(PreprocessingConsent changed) {
+    return new ConsentState(terms, sets, lostRuns, changed, budget);
+  }
+
+  ConsentState with(Budget changed) {
+    return new ConsentState(terms, sets, lostRuns, preprocessing, changed);
+  }
+
+  /** Whether the owner has this key from the partner itself, not only from the operator. */
+  public boolean knows(Partner partner) {
+    return sets.knows(partner)
+        || (terms.peers() instanceof Terms.Listed listed && listed.partners().contains(partner));
+  }
+}

@@ -1,0 +1,148 @@
+package io.coppice.consent;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.run.RefusedException;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.WholeFile;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * Keeps a {@link ConsentState} in files. They are read each time, because a terminal may answer for
+ * a running service.
+ *
+ * @param home empty if nothing is remembered
+ * @param budgetFile empty if nothing is counted
+ */
+record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
+
+  static final String SETS = "sets.txt";
+
+  /** The state without the budget, so that a damaged budget stops only the runs that need it. */
+  ConsentState read() {
+    return home.map(
+            own ->
+                new ConsentState(
+                    terms.get(),
+                    sets(own),
+                    RollbackDetector.lostRuns(own),
+                    preprocessing(own),
+                    Budget.UNUSED))
+        .orElseGet(() -> ConsentState.of(terms.get()));
+  }
+
+  static PartnerSets sets(PartnerHome home) {
+    List<String> lines = home.lines(SETS);
+    return UserError.reading(
+        home.file(SETS) + " is damaged",
+        () -> new PartnerSets(lines.stream().map(PartnerSets.Answer::parse).toList()));
+  }
+
+  static PreprocessingConsent preprocessing(PartnerHome home) {
+    Map<String, PreprocessingConsent.Entry> entries = new TreeMap<>();
+    String[] names =
+        home.file(PreprocessingConsent.DIRECTORY)
+            .toFile()
+            .list((_, name) -> name.matches("[0-9a-f]+(-[\\w-]+)?\\.txt"));
+    for (String name : Objects.requireNonNullElse(names, new String[0])) {
+      String file = PreprocessingConsent.DIRECTORY + "/" + name;
+      List<String> lines = home.lines(file);
+      if (!lines.isEmpty()) {
+        entries.put(file, PreprocessingConsent.Entry.parse(lines));
+      }
+    }
+    return new PreprocessingConsent(entries);
+  }
+
+  /**
+   * @throws RefusedException if the file is damaged or unreadable
+   */
+  Budget budget() {
+    if (budgetFile.isEmpty() || Files.notExists(budgetFile.get())) {
+      return Budget.UNUSED;
+    }
+    try {
+      return Budget.parse(Files.readAllLines(budgetFile.get()));
+    } catch (IllegalArgumentException e) {
+      throw new RefusedException(
+          AbsenceReason.BUDGET,
+          "%s is damaged, so nobody knows what is spent; repair the line '%s'.",
+          budgetFile.get(),
+          e.getMessage());
+    } catch (IOException e) {
+      throw unusableBudget();
+    }
+  }
+
+  /** Stores what has changed, and returns when it is on the disk. Call it {@link #exclusively}. */
+  void write(ConsentState before, ConsentState after) {
+    home.ifPresent(own -> writeAnswers(own, before, after));
+    if (budgetFile.isPresent() && !after.budget().equals(before.budget())) {
+      try {
+        WholeFile.writeSecret(budgetFile.get(), after.budget().text().getBytes(UTF_8));
+      } catch (IOException e) {
+        throw unusableBudget();
+      }
+    }
+  }
+
+  private static void writeAnswers(PartnerHome home, ConsentState before, ConsentState after) {
+    if (!after.sets().equals(before.sets())) {
+      home.write(
+          SETS,
+          "Your answers about sets of partners. For each set, the last one counts.",
+          after.sets().answers().stream());
+      if (after.terms().peers() instanceof Terms.Asked) { // other owners write this list themselves
+        home.write(
+            "partners.txt",
+            "Partners whose keys were compared by phone.",
+            after.sets().newestKeys());
+      }
+    }
+    for (var entry : after.preprocessing().entries().entrySet()) {
+      if (!entry.getValue().equals(before.preprocessing().entries().get(entry.getKey()))) {
+        home.subdirectory(PreprocessingConsent.DIRECTORY);
+        home.write(
+            entry.getKey(),
+            "Your answer to this preprocessing. To take it back, write 'no' and restart.",
+            entry.getValue().lines());
+      }
+    }
+  }
+
+  /** Keeps other threads and processes from changing the state meanwhile. */
+  <T> T exclusively(Supplier<T> action) {
+    synchronized (ConsentStore.class) { // a file lock belongs to the whole process
+      if (budgetFile.isEmpty()) {
+        return action.get();
+      }
+      Path lock = Path.of(budgetFile.get() + ".lock");
+      try (FileChannel channel =
+              FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+          FileLock _ = channel.lock()) {
+        return action.get();
+      } catch (IOException e) {
+        throw unusableBudget();
+      }
+    }
+  }
+
+  private RefusedException unusableBudget() {
+    return new RefusedException(
+        AbsenceReason.BUDGET,
+        "The privacy budget in %s cannot be read or written.",
+        budgetFile.orElseThrow());
+  }
+}

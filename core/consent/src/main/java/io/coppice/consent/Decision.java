@@ -1,0 +1,64 @@
+package io.coppice.consent;
+
+import io.coppice.run.RefusedException;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.Partner;
+import java.util.Optional;
+import java.util.Set;
+
+/** Whether a partner takes a step in a run: the result of {@link ConsentRules#decide}. */
+public sealed interface Decision {
+
+  /** The state after the decision. The caller stores it before it acts. */
+  ConsentState state();
+
+  /** The partner takes part. */
+  record Join(ConsentState state) implements Decision {}
+
+  /**
+   * The partner stays out until its owner agrees. The owner may have said no before.
+   *
+   * @param partners whom the question is about; empty for other subjects
+   */
+  record Ask(ConsentState state, Objection why, Subject subject, Set<Partner> partners)
+      implements Decision {}
+
+  /** The partner stays out, and there is no question to ask. */
+  record Refuse(ConsentState state, Objection why) implements Decision {}
+
+  /** What an owner is asked about. */
+  enum Subject {
+    PARTNERS,
+    KEEPERS,
+    PREPROCESSING,
+    EPSILON
+  }
+
+  /**
+   * Why a partner stays out.
+   *
+   * @param reason for the operator
+   * @param sentence for the owner
+   */
+  record Objection(AbsenceReason reason, String sentence) {}
+
+  /** Empty if the partner takes part. */
+  default Optional<Objection> objection() {
+    return switch (this) {
+      case Join _ -> Optional.empty();
+      case Ask ask -> Optional.of(ask.why);
+      case Refuse refuse -> Optional.of(refuse.why);
+    };
+  }
+
+  /**
+   * @throws RefusedException unless the partner takes part
+   */
+  default void enforce() {
+    objection()
+        .ifPresent(
+            why -> {
+              throw new RefusedException(why.reason, "%s", why.sentence);
+            });
+  }
+}

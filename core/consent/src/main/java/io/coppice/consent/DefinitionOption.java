@@ -1,0 +1,33 @@
+package io.coppice.consent;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.run.user.UserError;
+import java.util.Locale;
+import java.util.Optional;
+import picocli.CommandLine.Option;
+
+/** Which definition the owner of an agent or keeper has agreed to. */
+public final class DefinitionOption {
+
+  @Option(names = "--definition", paramLabel = "DIGEST")
+  private String definition;
+
+  /**
+   * The first digits of its digest; empty if the owner has named none.
+   *
+   * @throws UserError if this is no digest
+   */
+  public Optional<String> read() {
+    return Optional.ofNullable(definition)
+        .map(text -> UserError.reading("--definition", () -> parse(text)));
+  }
+
+  static String parse(String digits) {
+    checkArgument(
+        digits.matches("[0-9a-fA-F]{16,64}"),
+        "'%s' is not a digest; it must be 16 to 64 hexadecimal digits, from 'coppice run show'.",
+        digits);
+    return digits.toLowerCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,54 @@
+package io.coppice.consent;
+
+import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.Partner;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** What a partner is about to do in a run, and what it has found out for that step. */
+public sealed interface RunFacts {
+
+  /** The owner looks for open questions, without the data at hand. */
+  record Review() implements RunFacts {}
+
+  /**
+   * A keeper joins, or an agent is about to look at its data.
+   *
+   * @param earlier the run that this one continues; empty if there is none, or the log lacks it
+   * @param linkFault why the initial weights are not known to follow from that run
+   */
+  record Start(Optional<RunDefinition> earlier, Optional<String> linkFault) implements RunFacts {
+
+    /** Nothing is known about the initial weights. */
+    static final Start UNCHECKED = new Start(Optional.empty(), Optional.empty());
+  }
+
+  /**
+   * An agent joins.
+   *
+   * @param schema of its data; empty if the owner's own code turns them into inputs
+   * @param statistics the verified run from which this run's preprocessing follows
+   * @param endedRuns ids of runs that no longer need the budget that they have reserved
+   */
+  record Data(
+      Start start,
+      Optional<ExpectedSchema> schema,
+      Optional<RunDefinition> statistics,
+      Set<String> endedRuns)
+      implements RunFacts {}
+
+  /** An agent has found so many people for a private run without noise. */
+  record Cohort(int people) implements RunFacts {}
+
+  /** An agent sends an update, blinded with the keys of these keepers. */
+  record Update(int round, Map<String, KeeperKeys> keepers) implements RunFacts {}
+
+  /** A keeper finds an unfinished run in the log, although it may have seen its end. */
+  record Resume(boolean hasSeenEnd) implements RunFacts {}
+
+  /** A keeper unblinds the sum of these partners. */
+  record Sum(Set<Partner> partners) implements RunFacts {}
+}

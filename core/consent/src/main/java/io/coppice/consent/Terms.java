@@ -1,0 +1,93 @@
+package io.coppice.consent;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.schemas.Partner;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * What an owner has decided for all runs: on the first day, or with the options of a service.
+ *
+ * @param allowsOpenRuns whether everybody may read single updates
+ * @param definition the first digits of the digest of the only allowed run; empty for any
+ * @param samples that an agent must have, and use in a round, in a private run without noise
+ * @param limit empty until the owner has answered
+ * @param countingRuns ids of the only runs that may count raw values; empty if any may
+ */
+public record Terms(
+    Peers peers,
+    boolean allowsOpenRuns,
+    Weights weights,
+    Optional<String> definition,
+    int samples,
+    Optional<Budget.Limit> limit,
+    Optional<List<String>> countingRuns) {
+
+  /** Takes part in every run: for a trial, in which one person is everybody. */
+  public static final Terms TRIAL =
+      new Terms(new Anybody(), true, Weights.ANY, Optional.of(Budget.Limit.NONE));
+
+  /** With whom the owner trains. */
+  public sealed interface Peers {}
+
+  /** The owner of this partner is asked about each new set of partners, and about preprocessing. */
+  public record Asked(String partner) implements Peers {}
+
+  /**
+   * The fixed answer of an owner who cannot be asked: exactly these partners.
+   *
+   * @param quorum the fewest partners in a sum without noise
+   * @param keepers partners that must run a keeper
+   */
+  public record Listed(Set<Partner> partners, int quorum, List<String> keepers) implements Peers {
+
+    /** Takes public keys by name. */
+    public static Listed of(Map<String, ByteBuffer> keys, int quorum, List<String> keepers) {
+      return new Listed(
+          keys.entrySet().stream()
+              .map(key -> new Partner(key.getKey(), key.getValue()))
+              .collect(Collectors.toUnmodifiableSet()),
+          quorum,
+          keepers);
+    }
+  }
+
+  /** The operator chooses the partners. */
+  public record Anybody() implements Peers {}
+
+  /** Which weights a private run without noise may start from. Crafted ones can expose samples. */
+  public enum Weights {
+    /** Those of a seed, of a known pretrained network, or of a verified run of known partners. */
+    VERIFIED,
+    /** Also those that the operator brings. */
+    ANY
+  }
+
+  /** Terms for any definition, with the usual number of samples. */
+  public Terms(Peers peers, boolean allowsOpenRuns, Weights weights, Optional<Budget.Limit> limit) {
+    this(
+        peers,
+        allowsOpenRuns,
+        weights,
+        Optional.empty(),
+        DisclosureLimits.LEAST_SAMPLES,
+        limit,
+        Optional.empty());
+  }
+
+  public Terms with(Peers others) {
+    return new Terms(others, allowsOpenRuns, weights, definition, samples, limit, countingRuns);
+  }
+
+  /** Whether the owner leaves the checks of a run to the keepers of other partners. */
+  boolean reliesOnOthers(RunDefinition run) {
+    return run.isPrivate()
+        && peers instanceof Asked(String partner)
+        && !run.keepers().contains(partner);
+  }
+}

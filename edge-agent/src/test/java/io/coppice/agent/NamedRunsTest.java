@@ -1,0 +1,45 @@
+package io.coppice.agent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.testing.Definitions;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class NamedRunsTest {
+
+  private static RunDefinition statistics(String id) {
+    DataSpec spec =
+        new DataSpec(
+            Optional.of("label"),
+            List.of("ill", "well"),
+            null,
+            List.of(new Feature.Category("work", List.of("*"))),
+            null,
+            null,
+            null,
+            null,
+            null,
+            null);
+    return RunDefinition.of(
+        new RunDraft().statistics(new StatisticsQuery(spec)).complete().setRunId(id).build(), 0);
+  }
+
+  @Test
+  void withoutADemandARunAllowsStatisticsOnceBeforeIt() {
+    RunDefinition first = statistics("r-statistics");
+    RunDefinition second = statistics("r-statistics-2");
+    List<RunDefinition> both = List.of(first, second, statistics("other-statistics"));
+    assertThat(AgentService.isOnlyAttempt(first, "r", List.of(first), _ -> false)).isTrue();
+    assertThat(AgentService.isOnlyAttempt(second, "r", both, first::equals)).isTrue();
+    assertThat(AgentService.isOnlyAttempt(second, "r", both, _ -> false)).isFalse();
+    List<RunDefinition> late = List.of(RunDefinition.of(Definitions.run("r").build(), 0), first);
+    assertThat(AgentService.isOnlyAttempt(first, "r", late, _ -> true)).isFalse();
+  }
+}

@@ -1,0 +1,40 @@
+package io.coppice.partner;
+
+/**
+ * What happens at a {@link PartnerNode}. Events stay on this machine, and may describe its data.
+ */
+public sealed interface PartnerEvent {
+
+  /** The event as one line for people. The wording may change between versions. */
+  String text();
+
+  /** The partner has joined a run, and catches up with its model. */
+  record Joined(String run) implements PartnerEvent {
+    @Override
+    public String text() {
+      return run + " is joined";
+    }
+  }
+
+  /** The partner takes part in the rounds of a run. */
+  record Training(String run) implements PartnerEvent {
+    @Override
+    public String text() {
+      return run + " uses your data";
+    }
+  }
+
+  /** A run has ended. Its model follows once it is verified: {@link PartnerNode#awaitModel}. */
+  record Finished(String run) implements PartnerEvent {
+    @Override
+    public String text() {
+      return run + " is finished";
+    }
+  }
+
+  /** The partner stays out of a run, or something has failed and is retried. */
+  record Problem(String text) implements PartnerEvent {}
+
+  /** Anything else that the owner should know about data, link and models. */
+  record Notice(String text) implements PartnerEvent {}
+}
