@@ -19,10 +19,11 @@ RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing
     esac && \
     sh mvnw --batch-mode --no-transfer-progress package -pl cli/console -am -DskipTests -Dcompiler.checks=-XepDisableAllChecks \
       -P "$platform,!$other" -Djavacpp.platform=$platform && \
-    mkdir /built && mv cli/console/target/lib cli/console/target/coppice-console-*.jar keeper/target/class-path /built
+    mkdir /built && mv cli/console/target/lib cli/console/target/coppice-console-*.jar partner/target/class-path /built
 
 FROM eclipse-temurin:25-jdk AS parts
-COPY deploy/docker/image/ /opt/coppice/
+COPY --chmod=755 coppice deploy/docker/image/ /opt/coppice/
+COPY --chmod=755 cli/console/jvm /opt/coppice/jvm
 RUN --mount=from=build,source=/built,target=/built \
     /opt/coppice/unpack /built /built/class-path /opt/coppice && /opt/coppice/system
 ARG WARM_UP=false
@@ -39,12 +40,13 @@ COPY --from=parts /system /
 ENV LANG=C.UTF-8 PATH=/opt/coppice:/bin
 USER 10001:10001
 WORKDIR /var/lib/coppice
-ENTRYPOINT ["/opt/coppice/start"]
+ENTRYPOINT ["/opt/coppice/coppice"]
 # What changes least comes first.
 COPY --from=parts /opt/coppice/jre /opt/coppice/jre
 COPY --from=parts /opt/coppice/lib /opt/coppice/lib
 COPY --from=parts /opt/coppice/app /opt/coppice/app
-COPY --chmod=755 deploy/docker/image/start /opt/coppice/
+COPY --from=parts /opt/coppice/jvm /opt/coppice/jvm
+COPY --from=parts /opt/coppice/coppice /opt/coppice/jars.txt /opt/coppice/
 
 FROM agent
 COPY --from=parts /tools /

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import io.coppice.learning.training.LocalUpdate;
 import io.coppice.testing.Repository;
 import io.coppice.testing.Tools;
 import java.io.IOException;
@@ -163,12 +162,35 @@ class LauncherTest {
         .contains("locale C.UTF-8");
   }
 
-  /** After a rename, the launcher would silently stop writing its archive of classes. */
   @Test
-  void looksForTheClassOfATrainedUpdate() {
-    assertThat(Repository.file("coppice"))
-        .content()
-        .contains("grep " + LocalUpdate.class.getName().replace('.', '/') + " ");
+  void partnerInACloneGetsTheSmallHeap() throws Exception {
+    String coppice = "JAVA_HOME=\"$PWD/jdk\" 'my clone/coppice' ";
+    String small = "@" + clone + "/cli/console/jvm/partner.args";
+    String large = "@" + clone + "/cli/console/jvm/workstation.args";
+
+    assertThat(run(coppice + "join").output.lines()).contains(small).doesNotContain(large);
+    assertThat(run(coppice + "demo").output.lines()).contains(large).doesNotContain(small);
+  }
+
+  @Test
+  void imageNeedsOnlyAShellAndTakesOnlyItsOwnJars() throws Exception {
+    Path home = directory.resolve("my image");
+    for (String file : List.of("app/new.jar", "app/old.jar", "more/nd4j.jar", "aot/agent")) {
+      write(home.resolve(file), "");
+    }
+    write(home.resolve("jars.txt"), "app/new.jar\n");
+    run("cp 'my clone/coppice' 'my image' && mv jdk 'my image/jre'");
+    String coppice = "PATH=/nowhere 'my image/coppice' ";
+
+    assertThat(run(coppice + "agent").output.lines())
+        .startsWith(home + "/jre/bin/java")
+        .contains(home + "/app/new.jar", "-XX:AOTCache=" + home + "/aot/agent");
+    for (String command : List.of("run list", "predict", "aggregator")) {
+      assertThat(run(coppice + command).output.lines())
+          .startsWith(home + "/jre/bin/java")
+          .contains(home + "/app/new.jar:" + home + "/more/nd4j.jar")
+          .noneMatch(option -> option.contains("AOTCache") || option.contains("SharedArchive"));
+    }
   }
 
   @Test

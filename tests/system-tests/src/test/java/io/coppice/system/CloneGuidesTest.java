@@ -27,9 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(SharedCluster.class)
 class CloneGuidesTest {
 
-  /** Convolutions need Java's optimising compiler. No archive of classes is written afterwards. */
-  private static final Map<String, String> FOR_IMAGES =
-      Map.of("COPPICE_JAVA_OPTS", "-XX:DumpLoadedClassList=/dev/null");
+  /** Convolutions need Java's optimising compiler. */
+  private static final Map<String, String> FOR_IMAGES = Map.of("COPPICE_JAVA_OPTS", "");
 
   @TempDir private Path directory;
 
