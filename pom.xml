@@ -94,8 +94,8 @@
     <test.classes>6</test.classes>
     <!-- Most tests are too short for Java's optimising compiler. Without it, the code cache would shrink to 48 MB. -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jvm.compiler>
-    <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic. -->
-    <test.jvm.arithmetic>--add-modules jdk.incubator.vector -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/cli/console/compiler-directives.json"</test.jvm.arithmetic>
+    <!-- For tests that compute a lot: as in the demo, that compiler gets only arithmetic and cryptography. -->
+    <test.jvm.arithmetic>-XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/cli/console/jvm/compiler-directives.json"</test.jvm.arithmetic>
   </properties>
 
   <dependencyManagement>
@@ -691,6 +691,7 @@
         <tests.run>slow</tests.run>
         <tests.leave-out/>
         <test.classes>3</test.classes>
+        <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
       </properties>
     </profile>
   </profiles>

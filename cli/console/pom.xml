@@ -157,7 +157,7 @@
       <id>faults</id>
       <properties>
         <!-- The slow test runs the README's demo. -->
-        <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
+        <test.jvm.compiler>--add-modules jdk.incubator.vector ${test.jvm.arithmetic}</test.jvm.compiler>
       </properties>
     </profile>
   </profiles>

@@ -15,7 +15,7 @@
 
   <properties>
     <!-- The Vector API needs the optimising compiler. -->
-    <test.jvm.compiler>${test.jvm.arithmetic}</test.jvm.compiler>
+    <test.jvm.compiler>--add-modules jdk.incubator.vector ${test.jvm.arithmetic}</test.jvm.compiler>
   </properties>
 
   <dependencies>

@@ -55,6 +55,9 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
+          <!-- Partners collect garbage to keep their own process small; here that would halt all tests.
+               The list of classes is for cli/console/archive-classes. -->
+          <argLine>${test.jvm.args} ${test.jvm.arithmetic} -Xms2g -XX:+DisableExplicitGC -XX:DumpLoadedClassList=target/loaded-classes.txt</argLine>
           <!-- These tests wait a lot, so several classes run at once. They share a JVM, which loads and compiles Kafka only once. -->
           <properties>
             <configurationParameters>

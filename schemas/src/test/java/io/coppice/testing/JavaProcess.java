@@ -28,9 +28,13 @@ public final class JavaProcess implements AutoCloseable {
           "--sun-misc-unsafe-memory-access=allow",
           "-XX:TieredStopAtLevel=1",
           "-XX:+UseSerialGC",
+          "-XX:+UseCompactObjectHeaders",
           "-XX:-UsePerfData",
           "-Dorg.bytedeco.javacpp.maxbytes=0",
           "-Dorg.bytedeco.javacpp.maxphysicalbytes=0");
+
+  /** Halves the time of a start, once cli/console/archive-classes has written it. */
+  private static final Path CLASS_ARCHIVE = Repository.file("cli/console/target/lib/classes.jsa");
 
   private static final int SHOWN_CHARACTERS = 6000;
 
@@ -107,7 +111,7 @@ public final class JavaProcess implements AutoCloseable {
     command.addAll(JVM);
     command.addAll(jvmArguments);
     command.add("-Xmx" + heapMegabytes + "m");
-    command.addAll(List.of("-cp", classPath()));
+    command.addAll(classPathOptions());
     command.addAll(List.of(Leash.class.getName(), main.getName()));
     command.addAll(arguments);
     ProcessBuilder builder = new ProcessBuilder(command);
@@ -267,12 +271,27 @@ public final class JavaProcess implements AutoCloseable {
   /**
    * A program from a jar gets only jars. With a second logback-test.xml, it would print warnings.
    */
-  private String classPath() {
+  private List<String> classPathOptions() {
     boolean isInJar =
         main.getProtectionDomain().getCodeSource().getLocation().getPath().endsWith(".jar")
             && jvmArguments.stream().noneMatch(argument -> argument.startsWith("-javaagent"));
+    if (!isInJar || !Files.exists(CLASS_ARCHIVE)) {
+      return List.of("-cp", classPath(isInJar ? ".*\\.jar" : ".*"));
+    }
+    // The archive fits only if the class path starts like the launcher's.
+    String jars =
+        String.join(
+            File.pathSeparator,
+            classPath(".*/target/coppice-console-[^/]*\\.jar"),
+            CLASS_ARCHIVE.resolveSibling("*").toString(),
+            classPath(".*-tests\\.jar"));
+    return List.of("-XX:SharedArchiveFile=" + CLASS_ARCHIVE, "-Xlog:disable", "-cp", jars);
+  }
+
+  /** The entries of the test's own class path that match. */
+  private static String classPath(String regex) {
     return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
-        .filter(entry -> !isInJar || entry.endsWith(".jar"))
+        .filter(entry -> entry.matches(regex))
         .collect(Collectors.joining(File.pathSeparator));
   }
 }

@@ -12,11 +12,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Types the commands of the guides into a shell, as operators and partners do. */
 @Tag("slow")
+@Order(2)
 class GuidesTest extends CoalitionStory {
 
   private final Random random = new Random(1);
