@@ -1,4 +1,5 @@
-# Runs .ci/run with ten times the mutants and a fresh seed. To repeat a failure, give Maven the same properties.
+# Runs .ci/run with ten times the mutants, a fresh seed, and a process for every command of a story.
+# To repeat a failure, give Maven the same properties.
 name: nightly
 on:
   schedule:
@@ -10,4 +11,4 @@ jobs:
   tests:
     uses: ./.github/workflows/ci.yml
     with:
-      properties: -Dcoppice.fuzz.seed=${{ github.run_id }} -Dcoppice.fuzz.scale=10 -Dcoppice.seeds=5
+      properties: -Dcoppice.fuzz.seed=${{ github.run_id }} -Dcoppice.fuzz.scale=10 -Dcoppice.seeds=5 -Dcoppice.processes

@@ -10,6 +10,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.Reader;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,6 +47,18 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--remove-service")
   private boolean removesService;
 
+  private final Reader in;
+  private final Path workingDirectory;
+
+  JoinCommand() {
+    this(new InputStreamReader(System.in, Charset.defaultCharset()), Path.of(""));
+  }
+
+  JoinCommand(Reader in, Path workingDirectory) {
+    this.in = in;
+    this.workingDirectory = workingDirectory;
+  }
+
   @Override
   protected void execute() throws Exception {
 
@@ -54,7 +67,7 @@ final class JoinCommand extends Subcommand {
     PartnerHome home =
         new PartnerHome(
             invitation.partner(),
-            Optional.ofNullable(directory).orElse(Path.of(invitation.partner())));
+            Optional.ofNullable(directory).orElse(workingDirectory.resolve(invitation.partner())));
     BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
     if (removesService) {
       service.remove();
@@ -92,8 +105,7 @@ final class JoinCommand extends Subcommand {
       UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
     }
     return partner
-        .approver(
-            new TerminalApprover(new InputStreamReader(System.in, Charset.defaultCharset()), out))
+        .approver(new TerminalApprover(in, out))
         .listener(event -> out.println(event.text()));
   }
 
@@ -109,7 +121,8 @@ final class JoinCommand extends Subcommand {
 
   /** The copy in the directory of the only partner here. */
   private Path onlyInvitation() throws IOException {
-    try (Stream<Path> files = directory != null ? Stream.of(directory) : Files.list(Path.of(""))) {
+    try (Stream<Path> files =
+        directory != null ? Stream.of(directory) : Files.list(workingDirectory)) {
       List<Path> found =
           files.map(home -> home.resolve(PartnerHome.INVITATION)).filter(Files::exists).toList();
       if (found.size() != 1) {

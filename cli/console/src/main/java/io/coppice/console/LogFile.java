@@ -33,6 +33,8 @@ final class LogFile {
 
   private static final long MOST_BYTES = 10 << 20;
 
+  private static FileAppender<ILoggingEvent> appender = new Limited();
+
   /**
    * Renames a full file, so that its name ends in .1. Logback's rolling policies do nothing if the
    * path has a sign such as %.
@@ -73,9 +75,11 @@ final class LogFile {
     }
   }
 
-  /** Sends all further log lines to a file. */
-  static void open(Path file) {
-    FileAppender<ILoggingEvent> appender = new Limited();
+  /** Sends all further log lines to a file, instead of any earlier one. */
+  static synchronized void open(Path file) {
+    appender.stop();
+    CONTEXT.getLogger(Logger.ROOT_LOGGER_NAME).detachAppender(appender);
+    appender = new Limited();
     appender.setFile(file.toString());
     add(appender, text("%d{ISO8601} %-5level [%thread] %logger{30}"));
     CONTEXT.getLogger("io.coppice").setLevel(Level.INFO);

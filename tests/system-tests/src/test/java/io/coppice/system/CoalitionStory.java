@@ -67,7 +67,15 @@ abstract class CoalitionStory {
   }
 
   Command startHost() {
-    Command host = operator.start("host", address);
+    return listening(operator.start("host", address));
+  }
+
+  /** A host that can crash and take signals. */
+  Command startHostProcess() {
+    return listening(operator.startProcess("host", address));
+  }
+
+  private static Command listening(Command host) {
     host.await("Ctrl-C ends it");
     return host;
   }
@@ -85,10 +93,14 @@ abstract class CoalitionStory {
 
   /** The words are the same, the hospital agrees, and it does not trust the operator's weights. */
   void join(Machine hospital) throws IOException {
+    join(hospital, "patients.csv", "");
+  }
+
+  void join(Machine hospital, String data, String trustsWeights) throws IOException {
     String invitation = hospital.file("").getFileName() + ".invitation";
     Files.copy(operator.file(invitation), hospital.file(invitation));
-    joins.put(hospital, hospital.start("join", invitation, "--data", "patients.csv"));
-    joins.get(hospital).answer("yes", "yes", "");
+    joins.put(hospital, hospital.start("join", invitation, "--data", data));
+    joins.get(hospital).answer("yes", "yes", trustsWeights);
   }
 
   /** Boots a machine whose service starts again. Nobody is there to answer. */

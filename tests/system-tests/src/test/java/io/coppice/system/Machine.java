@@ -2,6 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.console.CommandThread;
 import io.coppice.testing.Await;
 import java.io.IOException;
 import java.io.Writer;
@@ -14,16 +15,22 @@ import java.util.Map;
 /**
  * Somebody's machine: a directory with its own files, in which people type commands. Everything
  * that it runs ends with the test.
+ *
+ * <p>{@code host} and {@code join} run as threads of the test, unless the machine has an
+ * environment of its own. With {@code -Dcoppice.processes}, all commands are processes.
  */
 final class Machine implements AutoCloseable {
 
-  /** Tests are too short for Java's optimising compiler, and for an archive of classes. */
+  /** Commands are too short for Java's optimising compiler, and to write an archive of classes. */
   private static final String JAVA_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:-AutoCreateSharedArchive";
+
+  private static final boolean ONLY_PROCESSES = System.getProperty("coppice.processes") != null;
 
   private final Path directory;
   private final Path coppice;
   private final Map<String, String> environment;
   private final List<Command> commands = new ArrayList<>();
+  private boolean usesProcesses;
 
   /**
    * @param coppice the command's launcher
@@ -32,6 +39,12 @@ final class Machine implements AutoCloseable {
     this.directory = Files.createDirectories(directory);
     this.coppice = coppice.toRealPath();
     this.environment = environment;
+    usesProcesses = ONLY_PROCESSES || !environment.isEmpty();
+  }
+
+  /** From now on all commands are processes, so that they can crash and take signals. */
+  void useProcesses() {
+    usesProcesses = true;
   }
 
   Path file(String name) {
@@ -54,13 +67,40 @@ final class Machine implements AutoCloseable {
   }
 
   Command start(String... arguments) {
+    if (usesProcesses || !CommandThread.COMMANDS.contains(arguments[0])) {
+      return startProcess(arguments);
+    }
+    return add(arguments, output -> new CommandThread(directory, output, arguments));
+  }
+
+  Command startProcess(String... arguments) {
     return launch(coppice.toString(), arguments);
   }
 
   private Command launch(String program, String... arguments) {
-    Command command = new Command(program, arguments);
-    commands.add(command);
+    ProcessBuilder builder =
+        new ProcessBuilder(program).directory(directory.toFile()).redirectErrorStream(true);
+    builder.command().addAll(List.of(arguments));
+    builder.environment().put("COPPICE_JAVA_OPTS", JAVA_OPTIONS);
+    builder.environment().put("PATH", coppice.getParent() + ":" + System.getenv("PATH"));
+    builder.environment().putAll(environment);
+    Command command = add(arguments, output -> builder.redirectOutput(output.toFile()).start());
+    Runtime.getRuntime().addShutdownHook(new Thread(command.process::destroyForcibly));
     return command;
+  }
+
+  private interface Starter {
+    Process start(Path output) throws IOException;
+  }
+
+  private Command add(String[] arguments, Starter starter) {
+    Path output = file("output-" + commands.size() + ".txt");
+    try {
+      commands.add(new Command(String.join(" ", arguments), output, starter.start(output)));
+      return commands.getLast();
+    } catch (IOException e) {
+      throw new AssertionError(e);
+    }
   }
 
   /** What everybody has printed. */
@@ -76,29 +116,15 @@ final class Machine implements AutoCloseable {
   }
 
   /** A running command. */
-  final class Command {
-    private final List<String> words = new ArrayList<>();
+  static final class Command {
+    private final String words;
     private final Path output;
     private final Process process;
 
-    private Command(String program, String... arguments) {
-      words.add(program);
-      words.addAll(List.of(arguments));
-      output = file("output-" + commands.size() + ".txt");
-      ProcessBuilder builder =
-          new ProcessBuilder(words)
-              .directory(directory.toFile())
-              .redirectErrorStream(true)
-              .redirectOutput(output.toFile());
-      builder.environment().put("COPPICE_JAVA_OPTS", JAVA_OPTIONS);
-      builder.environment().put("PATH", coppice.getParent() + ":" + System.getenv("PATH"));
-      builder.environment().putAll(environment);
-      try {
-        process = builder.start();
-      } catch (IOException e) {
-        throw new AssertionError(e);
-      }
-      Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
+    private Command(String words, Path output, Process process) {
+      this.words = words;
+      this.output = output;
+      this.process = process;
     }
 
     /** Waits for the end. */
@@ -140,14 +166,15 @@ final class Machine implements AutoCloseable {
           this::output);
     }
 
-    /** Sends a signal, such as {@code STOP}. */
+    /** Sends a signal, such as {@code STOP}. The command must be a process. */
     void signal(String name) throws IOException, InterruptedException {
       String id = String.valueOf(process.pid());
       assertThat(new ProcessBuilder("kill", "-" + name, id).start().waitFor()).isZero();
     }
 
     void kill() {
-      process.destroyForcibly().onExit().join();
+      process.destroyForcibly();
+      exitCode();
     }
 
     String output() {
@@ -160,7 +187,7 @@ final class Machine implements AutoCloseable {
 
     @Override
     public String toString() {
-      return String.join(" ", words.subList(1, words.size()));
+      return words;
     }
   }
 }

@@ -23,13 +23,14 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The operator puts back an older copy of its directory, and follows docs/years.md. */
 @Tag("slow")
-@Order(1) // by far the longest class, so it must not start last
+@Order(1) // long classes must not start last
 class RestoredDiskTest extends CoalitionStory {
 
   private static final String OTHER_SEAL = " does not take part: the log went back";
@@ -39,6 +40,13 @@ class RestoredDiskTest extends CoalitionStory {
   private Machine a;
   private Machine b;
   private Machine c;
+
+  @BeforeEach
+  void openClinics() throws IOException {
+    a = clinic("a");
+    b = clinic("b");
+    c = clinic("c");
+  }
 
   @Test
   void partnersNoticeTellAndContinue() throws Exception {
@@ -64,6 +72,7 @@ class RestoredDiskTest extends CoalitionStory {
 
   @Test
   void noNameAndNoRoundCountsTwice() throws Exception {
+    List.of(operator, a, b, c).forEach(Machine::useProcesses);
     firstRun();
     joins.get(c).kill();
     start("--from stay-1 --run early");
@@ -162,6 +171,7 @@ class RestoredDiskTest extends CoalitionStory {
 
   @Test
   void logThatHasGrownPastItsOldEndIsNoticed() throws Exception {
+    a.useProcesses();
     firstRun();
     joins.remove(c).kill();
     backUp();
@@ -189,7 +199,7 @@ class RestoredDiskTest extends CoalitionStory {
     assumeTrue(
         Files.isExecutable(python), "This test needs the Python package: run python/install.");
     String script = Path.of("src/test/resources/python/counting.py").toAbsolutePath().toString();
-    host = startHost();
+    host = startHostProcess();
     invite("a b c");
     try (Machine all =
         new Machine(directory.resolve("scripts"), Path.of("/usr/bin/env"), Map.of())) {
@@ -243,13 +253,10 @@ class RestoredDiskTest extends CoalitionStory {
   }
 
   private void firstRun(Machine... more) throws IOException {
-    a = clinic("a");
-    b = clinic("b");
-    c = clinic("c");
     List<Machine> all = new ArrayList<>(List.of(a, b, c));
     all.addAll(List.of(more));
     writePatients(operator.file("test.csv"), 0);
-    host = startHost();
+    host = startHostProcess();
     invite(
         String.join(" ", all.stream().map(one -> one.file("").getFileName().toString()).toList()));
     for (Machine clinic : all) {

@@ -24,6 +24,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.Test;
  * only way out is a proxy.
  */
 @Tag("slow")
+@Order(2)
 class TwelveMonthsTest extends CoalitionStory {
 
   private TestProxy proxy;
@@ -187,7 +189,7 @@ class TwelveMonthsTest extends CoalitionStory {
   }
 
   private void firstMonth() throws Exception {
-    Command host = startHost();
+    Command host = startHostProcess();
     operator.run("invite", "north", "east", "west");
     join(north);
     join(east);
