@@ -1,0 +1,92 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.console.CommandRun;
+import io.coppice.testing.Repository;
+import java.awt.Color;
+import java.awt.Graphics2D;
+import java.awt.image.BufferedImage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The story of docs/camera.md. Each plant has photos of only two kinds of glass, and gets a model
+ * that knows all three.
+ */
+@Order(1)
+class PhotosTest extends CoalitionStory {
+
+  /** Stands in for MobileNet, which would have to be downloaded. */
+  private static final Path BACKBONE =
+      Repository.file("core/learning/src/test/resources/onnx/resnet8.onnx");
+
+  private static final List<String> KINDS = List.of("brown", "green", "blue");
+
+  private final Random random = new Random(1);
+
+  @Test
+  void plantRecognisesGlassThatOnlyOthersHaveSeen() throws IOException {
+    startHost();
+    operator.run("invite", "no-brown", "no-green", "no-blue");
+    for (String unseen : KINDS) {
+      Machine plant = hospital("no-" + unseen, Map.of());
+      for (String kind : KINDS) {
+        if (!kind.equals(unseen)) {
+          photograph(kind, 30, plant.file("photos"));
+        }
+      }
+      join(plant, "photos", "yes");
+      photograph(unseen, 10, operator.file("test-photos"));
+    }
+    joins.values().forEach(join -> join.await("Ready."));
+
+    String started =
+        command(
+            "run start --run glass-1",
+            "--model=" + BACKBONE,
+            "--data=" + operator.file("test-photos"),
+            "--coalition=" + operator.file("coalition"));
+    assertThat(started).contains("a new head for 3 classes");
+    awaitEnd("glass-1");
+
+    Machine plant = joins.keySet().iterator().next();
+    awaitChoice(plant, "glass-1");
+    for (String kind : KINDS) {
+      photograph(kind, 4, plant.file("today"));
+    }
+    CommandRun job =
+        CommandRun.of(
+            "predict",
+            "--model=" + plant.file("no-brown/current/model.onnx"),
+            "--data=" + plant.file("today"));
+    assertThat(job.err()).contains("Model of run glass-1");
+    assertThat(job.out().lines().skip(1))
+        .as("file, label and prediction")
+        .hasSize(12)
+        .allMatch(line -> line.matches(".*\\.jpg,(\\w+),\\1,.*"));
+  }
+
+  /** Writes photos of bottles on a grey belt. They differ in size, place and shade. */
+  private void photograph(String kind, int count, Path photos) throws IOException {
+    Path folder = Files.createDirectories(photos.resolve(kind));
+    for (int i = 0; i < count; i++) {
+      BufferedImage photo =
+          new BufferedImage(random.nextInt(64, 80), 64, BufferedImage.TYPE_INT_RGB);
+      Graphics2D pen = photo.createGraphics();
+      pen.setColor(Color.GRAY);
+      pen.fillRect(0, 0, photo.getWidth(), photo.getHeight());
+      float hue = KINDS.indexOf(kind) / 3.5f + random.nextFloat(0.05f, 0.1f);
+      pen.setColor(Color.getHSBColor(hue, 0.9f, random.nextFloat(0.6f, 0.8f)));
+      pen.fillOval(random.nextInt(8, 24), random.nextInt(8), 40, 56);
+      ImageIO.write(photo, "jpg", folder.resolve(i + ".jpg").toFile());
+    }
+  }
+}
