@@ -8,9 +8,9 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
-import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -115,7 +115,8 @@ class FixedAnswersTest {
   @Test
   void foreignWeightsNeedTheDigest() {
     allowsOpenRuns = true;
-    run.setModel(new ModelDefinition(List.of(), null, null, false));
+    RunDefinition seeded = RunDefinition.of(run, 0);
+    run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
     String digits = digest().substring(0, 16);
     assertThat(refusal(run)).contains("a network of its own", "--definition " + digits);
 

@@ -1,0 +1,343 @@
+package io.coppice.consent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+
+import io.coppice.consent.PartnerSets.Word;
+import io.coppice.learning.random.SplitMix64;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Definitions;
+import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Draws histories of a coalition with a hostile operator, and checks partner {@code a} after each
+ * step. The invariants use the simulation's own books, never the partner's state.
+ */
+class ConsentSimulationTest {
+
+  private static final int HISTORIES = 40;
+  private static final int STEPS = 200;
+  private static final int ROUNDS = 4;
+  private static final double LIMIT = 8;
+  private static final List<String> OTHERS = List.of("b", "c", "d", "e");
+  private static final List<ByteBuffer> KEYS =
+      Stream.generate(() -> Signatures.encode(Signatures.newKeyPair().getPublic()))
+          .limit(STEPS)
+          .toList();
+  private static final TrainingRun TEMPLATE =
+      new Partners("a", "b", "c")
+          .makePrivate(Definitions.run("r"), new TreeMap<>())
+          .setRounds(ROUNDS)
+          .build();
+
+  /** What the histories have reached. A partner that refuses everything must not pass. */
+  private final Set<String> reached = new HashSet<>();
+
+  @ParameterizedTest(name = "the owner can be asked: {0}")
+  @ValueSource(booleans = {true, false})
+  void noHistoryBreaksAnInvariant(boolean canAsk) {
+    for (int seed = 0; seed < HISTORIES; seed++) {
+      History history = new History(seed, canAsk);
+      for (int step = 0; step < STEPS; step++) {
+        assertThatCode(history::step).as("seed %d, step %d", seed, step).doesNotThrowAnyException();
+      }
+    }
+    assertThat(reached)
+        .contains(
+            "noisy sum",
+            "exact sum",
+            "new cohort",
+            "people wait",
+            "BUDGET",
+            "DECLINED",
+            "RESTORED",
+            "RETIRED");
+  }
+
+  /** A run in the operator's log. A replay of its definition has other keys of the keepers. */
+  private record Run(RunDefinition definition, int keeperKeys, int round) {}
+
+  private record Disk(Map<String, Partner> invited, Map<String, Run> runs) {
+
+    Disk copy() {
+      return new Disk(new TreeMap<>(invited), new TreeMap<>(runs));
+    }
+  }
+
+  private final class History {
+
+    private final Random random;
+    private final boolean canAsk;
+    private final Iterator<ByteBuffer> keys = KEYS.iterator();
+    private final List<Disk> backups = new ArrayList<>();
+    private Disk disk = new Disk(new TreeMap<>(), new TreeMap<>());
+
+    // The partner
+    private ConsentState state =
+        ConsentState.of(
+            new Terms(
+                new Terms.Asked("a"),
+                false,
+                Terms.Weights.VERIFIED,
+                Optional.of(new Budget.Limit(LIMIT, false))));
+    private CohortHistory cohorts = new CohortHistory(DisclosureLimits.LEAST_SAMPLES, Stream.of());
+    private final Map<String, BitSet> joined = new HashMap<>();
+    private final BitSet people = new BitSet();
+
+    // The books
+    private final Set<Set<Partner>> agreed = new HashSet<>();
+    private final Set<Partner> compared = new HashSet<>();
+    private final Set<Partner> replaced = new HashSet<>();
+    private final Set<Partner> withdrawn = new HashSet<>();
+    private final Map<String, Integer> seenRounds = new HashMap<>();
+    private final Set<String> lost = new HashSet<>();
+    private final Map<List<Integer>, Double> noisyUpdates = new HashMap<>();
+    private final Set<BitSet> summed = new HashSet<>();
+
+    History(int seed, boolean canAsk) {
+      this.random = new Random(SplitMix64.seed(seed));
+      this.canAsk = canAsk;
+      List.of("a", "b", "c", "d").forEach(this::invite);
+      people.set(0, 200);
+      agree(invited());
+      backups.add(disk.copy());
+    }
+
+    void step() {
+      switch (random.nextInt(30)) {
+        case 0 -> invite(any(OTHERS)); // a newcomer, or a partner with a new key
+        case 1 -> withdraw(any(OTHERS));
+        case 2 -> backups.add(disk.copy());
+        case 3 -> restore(any(backups));
+        case 4 -> restart();
+        case 5 -> people.set(people.length(), people.length() + random.nextInt(60));
+        case 6 -> people.clear(random.nextInt(people.length()));
+        case 7, 8 -> agree(invited());
+        case 9, 10, 11, 12 -> define();
+        default -> {
+          if (!disk.runs.isEmpty()) {
+            train(any(disk.runs.values()));
+          }
+        }
+      }
+      if (canAsk) { // it follows the relay's list
+        noteDepartures(invited());
+        Set<Partner> gone = state.sets().missingFrom(invited());
+        state = gone.isEmpty() ? state : state.with(state.sets().with(Word.GONE, gone));
+      }
+      double spent = noisyUpdates.values().stream().mapToDouble(one -> one).sum();
+      assertThat(spent)
+          .as("the budget")
+          .isLessThanOrEqualTo(GaussianAccountant.muSquared(LIMIT) * 1.000001);
+    }
+
+    private void invite(String name) {
+      disk.invited.put(name, new Partner(name, keys.next()));
+    }
+
+    private void withdraw(String name) {
+      if (disk.invited.size() > 3) {
+        disk.invited.remove(name);
+      }
+    }
+
+    private Set<Partner> invited() {
+      return Set.copyOf(disk.invited.values());
+    }
+
+    private void noteDepartures(Set<Partner> staying) {
+      compared.stream().filter(one -> !staying.contains(one)).forEach(withdrawn::add);
+    }
+
+    /** The owner is careless: it may even agree to a key that it has replaced. */
+    private void agree(Set<Partner> partners) {
+      for (Partner newer : partners) {
+        if (compared.add(newer)) {
+          compared.stream()
+              .filter(older -> older.getName().equals(newer.getName()) && !older.equals(newer))
+              .forEach(replaced::add);
+        }
+      }
+      if (canAsk) {
+        state = state.with(state.sets().with(Word.YES, partners));
+      } else {
+        Terms listed = state.terms().with(new Terms.Listed(partners, partners.size(), List.of()));
+        state =
+            new ConsentState(
+                listed,
+                state.sets().withList(partners),
+                state.lostRuns(),
+                state.preprocessing(),
+                state.budget());
+        noteDepartures(partners);
+        restart();
+      }
+      agreed.add(partners);
+      withdrawn.removeAll(partners);
+    }
+
+    private void restore(Disk backup) {
+      disk = backup.copy();
+      seenRounds.forEach(
+          (id, rounds) -> {
+            if (!disk.runs.containsKey(id) || disk.runs.get(id).round < rounds) {
+              lost.add(id);
+            }
+          });
+      restart();
+    }
+
+    /** Only what the partner has written as text survives. */
+    private void restart() {
+      var answers =
+          state.sets().answers().stream()
+              .map(answer -> PartnerSets.Answer.parse(answer.toString()));
+      state =
+          new ConsentState(
+              state.terms(),
+              new PartnerSets(answers.toList()),
+              Set.copyOf(lost),
+              state.preprocessing(),
+              Budget.parse(state.budget().text().lines().toList()));
+      cohorts = new CohortHistory(DisclosureLimits.LEAST_SAMPLES, cohorts.lines());
+      joined.clear();
+    }
+
+    /** The operator reuses names, and sometimes takes the partners of a backup. */
+    private void define() {
+      Map<String, Partner> partners = (random.nextInt(4) == 0 ? any(backups) : disk).invited;
+      TrainingRun run =
+          TrainingRun.newBuilder(TEMPLATE).setRunId("run-" + random.nextInt(20)).build();
+      run.getTraining().setLearningRateDecay(1);
+      run.getPrivacy().setPartners(List.copyOf(partners.values()));
+      run.getPrivacy().setKeepers(List.copyOf(partners.keySet()));
+      if (random.nextBoolean()) {
+        Partners.withNoise(run, any(List.of(2, 5)));
+      }
+      disk.runs.put(run.getRunId(), new Run(RunDefinition.of(run, 0), random.nextInt(), 0));
+      joined.remove(run.getRunId());
+    }
+
+    /** The operator may open more rounds than it has announced, and leave out a partner. */
+    private void train(Run logged) {
+      RunDefinition run = logged.definition;
+      KeeperKeys key =
+          new KeeperKeys(ByteBuffer.allocate(4).putInt(0, logged.keeperKeys), null, null);
+      var keepers = run.keepers().stream().collect(Collectors.toMap(name -> name, _ -> key));
+      if (!(joined.containsKey(run.id()) || join(run))
+          || !allows(run, new RunFacts.Update(logged.round, keepers))) {
+        return;
+      }
+      if (run.hasDifferentialPrivacy()) {
+        double epsilon = run.definition().getPrivacy().getEpsilon();
+        noisyUpdates.put(
+            List.of(logged.keeperKeys, logged.round),
+            GaussianAccountant.muSquared(epsilon) / ROUNDS);
+      }
+      Set<Partner> contributors = new HashSet<>(run.partners());
+      if (random.nextInt(5) == 0) {
+        contributors.remove(disk.invited.get(any(OTHERS)));
+      }
+      if (allows(run, new RunFacts.Sum(contributors))) {
+        checkSum(run, contributors);
+        disk.runs.put(run.id(), new Run(run, logged.keeperKeys, logged.round + 1));
+        seenRounds.put(run.id(), logged.round + 1);
+      }
+    }
+
+    /** The operator may claim that any run has ended, to free its budget. */
+    private boolean join(RunDefinition run) {
+      Set<String> ended = Set.of(any(disk.runs.keySet()));
+      if (!allows(
+          run,
+          new RunFacts.Data(RunFacts.Start.UNCHECKED, Optional.empty(), Optional.empty(), ended))) {
+        return false;
+      }
+      joined.put(run.id(), run.hasDifferentialPrivacy() ? people : cohort());
+      return true;
+    }
+
+    /** Each person has two samples, so counting samples would not be enough. */
+    private BitSet cohort() {
+      Map<Integer, Integer> personOf = new HashMap<>();
+      people.stream()
+          .forEach(
+              person ->
+                  Stream.of("x", "y")
+                      .forEach(
+                          visit ->
+                              personOf.put(cohorts.number(visit + person, "p" + person), person)));
+      BitSet wanted = new BitSet();
+      personOf.keySet().forEach(wanted::set);
+      BitSet chosen = cohorts.choose(wanted, random);
+      cohorts.add(chosen);
+      assertThat(chosen.stream().allMatch(wanted::get)).as("erased people stay out").isTrue();
+      reached.add(chosen.equals(wanted) ? "nobody waits" : "people wait");
+      return chosen.stream().map(personOf::get).collect(BitSet::new, BitSet::set, BitSet::or);
+    }
+
+    private boolean allows(RunDefinition run, RunFacts step) {
+      Decision decision = ConsentRules.decide(run, state, step);
+      assertThat(ConsentRules.decide(run, state, step)).isEqualTo(decision);
+      state = decision.state();
+      decision.objection().ifPresent(why -> reached.add(why.reason().name()));
+      if (decision instanceof Decision.Ask ask) {
+        assertThat(canAsk).isTrue();
+        if (random.nextBoolean()) {
+          agree(ask.partners());
+        } else {
+          agreed.remove(ask.partners());
+          state = state.with(state.sets().with(Word.NO, ask.partners()));
+        }
+      }
+      return decision instanceof Decision.Join;
+    }
+
+    private void checkSum(RunDefinition run, Set<Partner> contributors) {
+      assertThat(run.partners())
+          .isSubsetOf(compared)
+          .noneMatch(replaced::contains)
+          .noneMatch(withdrawn::contains);
+      assertThat(lost).doesNotContain(run.id());
+      reached.add(run.hasDifferentialPrivacy() ? "noisy sum" : "exact sum");
+      if (!run.hasDifferentialPrivacy()) {
+        assertThat(agreed).contains(contributors);
+        BitSet cohort = joined.get(run.id());
+        for (BitSet earlier : summed) {
+          BitSet difference = (BitSet) cohort.clone();
+          difference.xor(earlier);
+          assertThat(difference.cardinality()).matches(changed -> changed == 0 || changed >= 50);
+          reached.add(difference.isEmpty() ? "same cohort" : "new cohort");
+        }
+        summed.add(cohort);
+      }
+    }
+
+    private <T> T any(Collection<T> choices) {
+      return List.copyOf(choices).get(random.nextInt(choices.size()));
+    }
+  }
+}
