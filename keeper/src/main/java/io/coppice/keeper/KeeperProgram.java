@@ -53,7 +53,7 @@ public final class KeeperProgram extends Program {
 
   private KeeperIdentity identity;
 
-  /** Held as long as the process runs. */
+  /** Held as long as the keeper runs. */
   private LockFile lock;
 
   @Override
@@ -100,5 +100,10 @@ public final class KeeperProgram extends Program {
   protected Service start(Log log, MeterRegistry meters) {
     KeeperService keeper = new KeeperService(log, identity, directory, meters);
     return RollbackDetector.guard(keeper, identity.consent(), log);
+  }
+
+  @Override
+  protected void release() throws IOException {
+    lock.close();
   }
 }

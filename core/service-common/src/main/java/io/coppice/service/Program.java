@@ -4,6 +4,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.SchemaRegistry;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
@@ -46,6 +47,9 @@ public abstract class Program implements Callable<Integer> {
   /** Does what comes before the connection to the cluster. */
   protected void prepare(ClusterOptions at) {}
 
+  /** Releases what {@link #prepare} has taken, after the service has stopped. */
+  protected void release() throws IOException {}
+
   /** Makes sure that the log has its topics. */
   protected void checkTopics(ClusterOptions at) throws InterruptedException {
     at.checkTopics();
@@ -66,6 +70,8 @@ public abstract class Program implements Callable<Integer> {
           }
         }
       }
+    } finally {
+      release();
     }
     return 0;
   }
