@@ -7,10 +7,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
-import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** The console uses all modules of the product, so this test sees them all. */
@@ -22,17 +23,42 @@ class PackagesTest {
           .withImportOption(location -> !location.contains("-tests.jar"))
           .importPackages("io.coppice");
 
+  /**
+   * Everything else asks an algorithm what it is like, so that a new one gets the same protections.
+   */
   @Test
-  void nothingNamesTheTrainingAlgorithms() {
-    for (String algorithm : List.of("..algorithm.fedavg..", "..algorithm.dpsgd..")) {
+  void onlyCodeThatStartsOrReportsAnAlgorithmNamesIt() {
+    Map<String, String> allowed =
+        Map.of(
+            "solve", "RunDraft",
+            "statistics",
+                "RunDraft|StatisticsRun|Demo|VerifiedStatistics|StatisticsCommand|ResultCommand|AuditController");
+    assertThat(Algorithm.all()).hasSizeGreaterThanOrEqualTo(4);
+    for (Algorithm algorithm : Algorithm.all()) {
+      String own = algorithm.getClass().getPackageName();
       noClasses()
           .that()
-          .resideOutsideOfPackage(algorithm)
+          .resideOutsideOfPackage(own)
+          .and()
+          .haveNameNotMatching(".*\\.(" + allowed.getOrDefault(algorithm.name(), "") + ")")
           .should()
           .dependOnClassesThat()
-          .resideInAPackage(algorithm)
+          .resideInAPackage(own)
           .check(PRODUCT);
     }
+  }
+
+  @Test
+  void theRulesOfConsentReadNoTerminalFileLogOrClock() {
+    noClasses()
+        .that()
+        .haveNameMatching(
+            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|Budget|CohortHistory)\\b.*")
+        .should()
+        .dependOnClassesThat()
+        .haveNameMatching(
+            "java\\.(io|nio\\.file|net|time)\\..*|.*\\.(System|Log|PartnerHome|ConsentStore|ConsentPolicy)")
+        .check(PRODUCT);
   }
 
   @Test

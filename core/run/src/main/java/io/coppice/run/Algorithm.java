@@ -43,6 +43,11 @@ public interface Algorithm {
   /** Whether the state is a network, which can be pruned, evaluated and exported. */
   boolean trainsNetwork();
 
+  /** Whether it computes only the head of a pretrained network, without gradient steps. */
+  default boolean solvesHead() {
+    return false;
+  }
+
   /**
    * The tensors of the state.
    *

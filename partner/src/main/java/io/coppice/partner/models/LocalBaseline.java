@@ -14,7 +14,6 @@ import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
@@ -189,7 +188,7 @@ public final class LocalBaseline {
   }
 
   private float[] alone(RunDefinition run, Dataset train) {
-    if (Solve.isOf(run.definition())) {
+    if (run.algorithm().solvesHead()) {
       return new LinearDiscriminant(run.architecture().stack())
           .solve(train, Personalisation.initial(log, run));
     }

@@ -16,7 +16,6 @@ import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.user.CoppiceVersion;
@@ -94,7 +93,7 @@ public record Personalisation(
     if (parts.test().size() == 0) {
       throw new DataFormatException("The samples are too few to hold some out.");
     }
-    if (Solve.isOf(run.definition())) {
+    if (run.algorithm().solvesHead()) {
       return solved(
           run,
           common,
@@ -190,7 +189,7 @@ public record Personalisation(
 
   /** The parameters that a partner alone would start from: none that others have trained. */
   public static float[] initial(Log log, RunDefinition run) {
-    return run.continuesFrom().isPresent() && !Solve.isOf(run.definition())
+    return run.continuesFrom().isPresent() && !run.algorithm().solvesHead()
         ? run.initialParameters()
         : InitialModel.of(log, run);
   }

@@ -21,7 +21,6 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.model.FoldDetail;
@@ -238,7 +237,7 @@ class AlgorithmContractTest {
     return ring.startAgent(
         run,
         new AgentIdentity(agent, key, ConsentPolicy.of(Terms.TRIAL)),
-        Solve.isOf(run.definition())
+        run.algorithm().solvesHead()
             ? Gratings.images(ROWS, 4, agent.hashCode())
             : TABLES.get(agent));
   }

@@ -5,8 +5,8 @@ import static io.coppice.learning.Preconditions.checkArgument;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
+import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Surgeon;
@@ -181,7 +181,7 @@ public final class Continuation {
   public static RunDraft settings(RunDraft draft, RunDefinition earlier, boolean inCoalition) {
     TrainingRun run = earlier.definition();
     checkArgument(
-        !Solve.isOf(run) || draft.algorithm().isEmpty() || draft.solves(),
+        !Algorithm.of(run).solvesHead() || draft.algorithm().isEmpty() || draft.solves(),
         "gradient steps would ruin its solved head");
     RunDraft next = draft.orElse(PRIVACY, String.valueOf(earlier.isPrivate()));
     String policy = policy(draft, run);
@@ -228,7 +228,7 @@ public final class Continuation {
   private static String policy(RunDraft draft, TrainingRun earlier) {
     boolean cuts = draft.text(COST).isPresent() || isCut(earlier);
     String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
-    String further = Solve.isOf(earlier) ? Surgeon.NAME : "prunefl";
+    String further = Algorithm.of(earlier).solvesHead() ? Surgeon.NAME : "prunefl";
     return draft.text(POLICY).orElse(hasDensity(draft) ? further : usual);
   }
 

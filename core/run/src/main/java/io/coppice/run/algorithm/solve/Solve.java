@@ -65,8 +65,9 @@ public final class Solve extends NetworkAlgorithm {
     return Disclosure.SUMS_BY_CLASS;
   }
 
-  public static boolean isOf(TrainingRun run) {
-    return NAME.equals(run.getAlgorithm());
+  @Override
+  public boolean solvesHead() {
+    return true;
   }
 
   @Override
