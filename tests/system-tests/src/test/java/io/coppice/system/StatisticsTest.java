@@ -51,9 +51,7 @@ class StatisticsTest extends CoalitionStory {
     assertThat(north.run("statistics", "--command-config", "north/relay.properties"))
         .containsPattern("ill +120 +0.4000")
         .doesNotContain("mayor");
-    assertThat(north.file("heart-1-statistics.csv"))
-        .content()
-        .contains("\"work\",\"'=sailor\",50,");
+    assertThat(north.file("heart-1-statistics.csv")).content().contains("work,'=sailor,50,");
 
     newStatisticsAreNoModel();
     newFiguresNeedAYes(north);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.run.user.Csv;
 import java.io.IOException;
 import java.io.Writer;
 import java.math.BigDecimal;
@@ -14,7 +15,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Collectors;
 
 /** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
 final class AnswerWriter {
@@ -85,13 +85,8 @@ final class AnswerWriter {
       cells.forEach(cell -> row.put(titles.get(row.size()), cell));
       out.write(JSON.writeValueAsString(row) + "\n");
     } else {
-      out.write(texts.stream().map(AnswerWriter::cell).collect(Collectors.joining(",", "", "\n")));
+      out.write(Csv.line(texts));
     }
     return texts;
-  }
-
-  /** A text as a cell of a CSV file. */
-  private static String cell(String text) {
-    return text.matches("[^\",\r\n]*") ? text : '"' + text.replace("\"", "\"\"") + '"';
   }
 }

@@ -79,6 +79,18 @@ class PredictionTest {
   }
 
   @Test
+  void noSpreadsheetRunsAClassOrACellAsAFormula() throws IOException {
+    DataSpec hostile = TABLE.with(List.of("=HYPERLINK(\"x\")", "a;@b"), List.of());
+
+    assertThat(
+            lines(
+                of(model(hostile, 4, 1, 1), "id,crp,oxygen\n-1+A1,12,mask\n-1.5E-7,8,mask\n"),
+                false))
+        .endsWith(
+            "1,'-1+A1,\"'=HYPERLINK(\"\"x\"\")\",0.7311,0.2689,", "2,-1.5E-7,a;'@b,0.2689,0.7311,");
+  }
+
+  @Test
   void standardInputIsReadWithTheGapsOfTheTrainingData() throws IOException {
     Files.writeString(directory.resolve("data.yaml"), "gaps: [-99]\nignore: [ward]");
     InputStream before = System.in;

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.statistics.Distribution;
 import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.run.user.Csv;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.TextTable;
 import java.io.PrintWriter;
@@ -105,19 +106,8 @@ public record StatisticsReport(TableStatistics statistics) {
   /** The same lines as CSV. */
   public String csv() {
     return Stream.concat(Stream.of(HEAD), lines().stream())
-        .map(
-            line ->
-                line.stream()
-                    .map(StatisticsReport::cell)
-                    .collect(Collectors.joining(",", "", "\n")))
+        .map(Csv::line)
         .collect(Collectors.joining());
-  }
-
-  /** Words come from other partners, so a spreadsheet must not run one as a formula. */
-  private static String cell(String text) {
-    return text.matches("-?[\\d.]*")
-        ? text
-        : '"' + text.replaceFirst("^\\s*[-+=@]", "'$0").replace("\"", "\"\"") + '"';
   }
 
   /** With the bars of each distribution. The label is the first column. */
