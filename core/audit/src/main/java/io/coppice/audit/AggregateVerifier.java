@@ -72,12 +72,13 @@ final class AggregateVerifier implements AutoCloseable {
   /**
    * Verifies a round.
    *
+   * @param sumsAgain false takes the values of the aggregates on trust, and reads no updates
    * @throws Pending if an aggregate is not in the log yet
    * @throws Violation at the first wrong record, lowest partition first
    */
-  Aggregates verify(RoundEvidence round) throws InterruptedException {
+  Aggregates verify(RoundEvidence round, boolean sumsAgain) throws InterruptedException {
     List<Future<PartitionVerifier.Part>> running =
-        partitions.stream().map(p -> pool.submit(() -> p.verify(round))).toList();
+        partitions.stream().map(p -> pool.submit(() -> p.verify(round, sumsAgain))).toList();
     List<AggregateShard> shards = new ArrayList<>();
     List<OptionalLong> firstOffsets = new ArrayList<>();
     long bytes = 0;

@@ -4,20 +4,40 @@ import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.ledger.Admission;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.user.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Topic;
 import java.util.Optional;
 
 /** Checks that a run starts from the model of the earlier run that it names. */
 public final class Lineage {
+
+  /**
+   * A model that follows from signed records.
+   *
+   * @param growingSums as in {@link Verification}
+   */
+  public record Replay(RunModel model, Optional<String> growingSums) {}
+
+  /** Which updates a replay of a private run downloads and sums again. */
+  public enum Updates {
+    ALL,
+    /**
+     * Keepers verify and sign the model that each round starts from. So only the model after a
+     * run's last round needs updates: those of that round.
+     */
+    UNCONFIRMED
+  }
 
   private Lineage() {}
 
@@ -34,7 +54,7 @@ public final class Lineage {
       return untrusted;
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return check(evidence, run, earlier, 1).map(why -> sentence(run, why));
+      return check(evidence, run, earlier, Updates.ALL, 1).map(why -> sentence(run, why));
     } catch (Violation found) {
       return Optional.of(found.what());
     }
@@ -49,6 +69,61 @@ public final class Lineage {
     } catch (Violation | UnreadableLogException | IllegalArgumentException e) {
       return Optional.of(sentence(run, e.getMessage()));
     }
+  }
+
+  /**
+   * Whether the keepers of a private run have signed its first round. Without noise, they do so
+   * only after {@link #fault} has found nothing, unless all their owners trust the operator's
+   * weights. These signatures stay in the log when runs are archived.
+   */
+  public static boolean isConfirmedByKeepers(Log log, RunDefinition run, RunDefinition earlier) {
+    if (run.hasDifferentialPrivacy() || faultOfLedger(log, run, earlier).isPresent()) {
+      return false;
+    }
+    MaskPublished mask = log.masks(run).get(0);
+    try (KafkaEvidence evidence = KafkaEvidence.live(log, run);
+        LedgerVerifier ledger = new LedgerVerifier(evidence, run);
+        SubmissionVerifier submissions = new SubmissionVerifier(evidence, run)) {
+      Optional<ClosedRound> first = ledger.next();
+      return mask != null
+          && first.isPresent()
+          && submissions
+              .verify(first.get(), new Admission(run, mask, 0))
+              .keySet()
+              .containsAll(run.keepers());
+    } catch (Violation | UnreadableLogException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Follows a run's links back to its first weights.
+   *
+   * @return where the check has ended, in one sentence; empty at a seed or the pretrained MobileNet
+   * @throws Violation if a link is wrong
+   */
+  public static Optional<String> uncheckedOrigin(EvidenceSource source, RunDefinition run)
+      throws InterruptedException {
+    RunDefinition oldest = run;
+    for (String id : run.lineage(source.runs()).stream().skip(1).toList()) {
+      Optional<RunDefinition> earlier = source.find(Optional.of(id));
+      if (earlier.isEmpty()
+          || check(source, oldest, earlier.get(), Updates.ALL, RunVerifier.Options.DEFAULT_THREADS)
+              .isPresent()) {
+        return Optional.of(
+            "The initial weights of %s are not verified, because run %s is archived, damaged or missing."
+                .formatted(oldest.id(), id));
+      }
+      oldest = earlier.get();
+    }
+    return hasPublicStart(oldest)
+        ? Optional.empty()
+        : Optional.of("The operator chose the initial weights of " + oldest.id() + ".");
+  }
+
+  /** Whether a run starts from weights that the operator cannot craft. */
+  public static boolean hasPublicStart(RunDefinition run) {
+    return run.definition().getModel() == null || KnownNetwork.isIn(run.definition());
   }
 
   private static Optional<String> untrusted(RunDefinition run, RunDefinition earlier) {
@@ -79,7 +154,7 @@ public final class Lineage {
     String result =
         earlier.isEmpty()
             ? "not checked: that run is not here"
-            : check(source, run, earlier.get(), threads)
+            : check(source, run, earlier.get(), Updates.ALL, threads)
                 .map(why -> "not fully checked: " + why)
                 .orElse("verified");
     return Optional.of(
@@ -87,17 +162,22 @@ public final class Lineage {
             .formatted(from.getRound(), from.getRun(), Digests.hex(from.getDigest()), result));
   }
 
-  /** Returns why the weights cannot be checked, and throws if the link is wrong. */
-  private static Optional<String> check(
-      EvidenceSource source, RunDefinition run, RunDefinition earlier, int threads)
+  /**
+   * Recomputes a run's initial weights from the earlier run.
+   *
+   * @return why that is not possible; empty if they match
+   * @throws Violation if the link is wrong
+   */
+  public static Optional<String> check(
+      EvidenceSource source, RunDefinition run, RunDefinition earlier, Updates updates, int threads)
       throws InterruptedException {
     ModelDefinition claimed = run.definition().getModel();
     EarlierRound from = claimed.getFrom();
     try {
       checkRound(source, earlier, from);
-      float[] weights =
-          ContinuedModel.parameters(
-              earlier, model(source, earlier, from, threads), run.definition());
+      Optional<String> seal = Optional.of(Digests.hex(from.getDigest()));
+      RunModel trained = replay(source, earlier, from.getRound(), seal, updates, threads).model();
+      float[] weights = ContinuedModel.parameters(earlier, trained, run.definition());
       int classes = run.definition().getArchitecture().getClasses();
       checkArgument(
           ContinuedModel.toLog(earlier, from, classes, _ -> weights).equals(claimed),
@@ -128,14 +208,20 @@ public final class Lineage {
    * @throws IllegalArgumentException if the run has no such round
    */
   public static EarlierRound round(EvidenceSource source, RunDefinition run, int round) {
+    return closed(source, run, round)
+        .orElseThrow(() -> new IllegalArgumentException("its round " + round + " is not closed"));
+  }
+
+  private static Optional<EarlierRound> closed(
+      EvidenceSource source, RunDefinition run, int round) {
     try (LedgerVerifier ledger = new LedgerVerifier(source, run)) {
       for (var next = ledger.next(); next.isPresent(); next = ledger.next()) {
         if (next.get().round() == round) {
-          return new EarlierRound(run.id(), round, next.get().closed().getDigest());
+          return Optional.of(new EarlierRound(run.id(), round, next.get().closed().getDigest()));
         }
       }
     }
-    throw new IllegalArgumentException("its round " + round + " is not closed");
+    return Optional.empty();
   }
 
   /**
@@ -146,18 +232,35 @@ public final class Lineage {
   public static RunModel model(
       EvidenceSource source, RunDefinition run, EarlierRound round, int threads)
       throws InterruptedException {
-    return model(
-        source, run, round.getRound(), Optional.of(Digests.hex(round.getDigest())), threads);
+    Optional<String> seal = Optional.of(Digests.hex(round.getDigest()));
+    return replay(source, run, round.getRound(), seal, Updates.ALL, threads).model();
   }
 
   /**
-   * The same without a seal, if none is known. Round -1 gives the model that the run began with.
+   * Recomputes the model after a round. Round -1 gives the model that the run began with.
+   *
+   * @param seal a digest that the ledger must reach by then, if one is known
+   * @throws Violation if a record is wrong or missing
    */
-  public static RunModel model(
-      EvidenceSource source, RunDefinition run, int round, Optional<String> seal, int threads)
+  public static Replay replay(
+      EvidenceSource source,
+      RunDefinition run,
+      int round,
+      Optional<String> seal,
+      Updates updates,
+      int threads)
       throws InterruptedException {
+    boolean relies = updates == Updates.UNCONFIRMED && run.isPrivate();
+    boolean isConfirmed = relies && closed(source, run, round + 1).isPresent();
     try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
-      return pass.modelAfter(round);
+      if (relies) {
+        pass.trustSumsBefore(isConfirmed ? Integer.MAX_VALUE : round);
+      }
+      Replay replay = new Replay(pass.modelAfter(round), pass.growingSums());
+      if (isConfirmed) {
+        pass.verifyBefore(round + 2); // the next round has the signatures
+      }
+      return replay;
     } catch (Pending missing) {
       throw missing.otherwise();
     }

@@ -52,7 +52,7 @@ final class PartitionVerifier implements AutoCloseable {
   private final int partition;
   private final int partitions;
   private final OptionalLong aggregatesFrom;
-  private final boolean fromStart;
+  private boolean fromStart;
 
   private PeekingCursor aggregates;
   private PeekingCursor importance;
@@ -95,10 +95,11 @@ final class PartitionVerifier implements AutoCloseable {
   /**
    * Verifies a round's records in the partition.
    *
+   * @param sumsAgain false takes the values of the aggregates on trust, and reads no updates
    * @throws Pending if an aggregate is not in the log yet
    * @throws Violation at the first wrong record
    */
-  Part verify(RoundEvidence round) {
+  Part verify(RoundEvidence round, boolean sumsAgain) {
     squares.clear();
     List<Recomputed> found = new ArrayList<>();
     OptionalLong firstOffset = OptionalLong.empty();
@@ -113,12 +114,17 @@ final class PartitionVerifier implements AutoCloseable {
       openImportance(round.round());
       read(importance, Topic.IMPORTANCE, ShardKind.IMPORTANCE, round, uploads, found);
     }
+    List<AggregateShard> shards = found.stream().map(f -> f.aggregate).toList();
+    if (!sumsAgain) {
+      fromStart = false;
+      return new Part(shards, 0, firstOffset, 0);
+    }
     long bytes = sum(round, found);
     for (Recomputed aggregate : found) {
       compare(round, aggregate);
     }
     int voided = (int) found.stream().filter(f -> f.sum.isVoid(round.closed())).count();
-    return new Part(found.stream().map(f -> f.aggregate).toList(), bytes, firstOffset, voided);
+    return new Part(shards, bytes, firstOffset, voided);
   }
 
   /** The sum of the squares of an agent's delta here, in the round that was verified last. */

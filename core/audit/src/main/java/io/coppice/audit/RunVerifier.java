@@ -106,6 +106,7 @@ public final class RunVerifier {
   public Verification verify() throws InterruptedException {
     Optional<Violation> violation = Optional.empty();
     Optional<String> link = Optional.empty();
+    Optional<String> growingSums = Optional.empty();
     Optional<Checkpoints.Checkpoint> start = Optional.empty();
     try {
       if (options.fromCheckpoint().isPresent()) {
@@ -118,6 +119,7 @@ public final class RunVerifier {
       List<PeekingCursor> partitions = PeekingCursor.ofShards(source, run, Topic.CHECKPOINTS);
       try (Pass pass = new Pass(start, new CheckpointVerifier(run, checkpointsFrom, partitions))) {
         pass.verify();
+        growingSums = pass.growingSums();
       }
       checkSeal();
       link = Lineage.verify(source, run, options.threads());
@@ -143,6 +145,7 @@ public final class RunVerifier {
         signedPast,
         link,
         noise.warning(),
+        growingSums,
         pending,
         withoutVerdict,
         violation);
@@ -185,6 +188,9 @@ public final class RunVerifier {
 
     /** Aggregates of the last round whose sum was out of range. */
     private int voided;
+
+    /** The sums of earlier rounds are taken on trust. */
+    private int summedFrom = Integer.MIN_VALUE;
 
     /**
      * @param start the checkpoint to start from; empty for the initial model
@@ -229,6 +235,17 @@ public final class RunVerifier {
       if (round == run.firstRound() && masks.published() == null) {
         begin();
       }
+    }
+
+    /**
+     * Reads no updates before this round. Only for private runs, whose keepers have summed them.
+     */
+    void trustSumsBefore(int round) {
+      summedFrom = round;
+    }
+
+    Optional<String> growingSums() {
+      return fold.growingSums();
     }
 
     RunModel modelAfter(int round) throws InterruptedException {
@@ -277,7 +294,8 @@ public final class RunVerifier {
       long shardsBefore = checkpointShards;
       if (round.round() >= recomputedFrom) {
         checkStarts(round, contributed);
-        summed = sums.verify(RoundEvidence.of(round, shape, contributed));
+        summed =
+            sums.verify(RoundEvidence.of(round, shape, contributed), round.round() >= summedFrom);
         sums.checkFactors(round);
         aggregatesDigest = summed.digest();
         voided = summed.voided();
@@ -338,7 +356,7 @@ public final class RunVerifier {
             "deltasDigest",
             "The digest does not match the previous round's deltas.");
       }
-      if (aggregatesDigest != null && closed.getVoided() != voided) {
+      if (aggregatesDigest != null && lastRound >= summedFrom && closed.getVoided() != voided) {
         throw Violation.at(
             round.record(),
             "voided",

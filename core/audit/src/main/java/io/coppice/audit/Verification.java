@@ -28,6 +28,7 @@ import java.util.Optional;
  * @param signedPast how much of the run its agents have signed
  * @param link how far the link to an earlier run was checked; empty if there is none
  * @param missingNoise a warning if the sums show that a keeper has added too little noise
+ * @param growingSums a sentence if sums have become far longer than the first ones
  * @param pending the record that the log does not hold yet; empty if none is missing
  * @param withoutVerdict submissions after the last closed round, which have no verdict
  * @param violation the first violation; empty if there is none
@@ -49,6 +50,7 @@ public record Verification(
     SignedPast signedPast,
     @JsonIgnore Optional<String> link,
     @JsonIgnore Optional<String> missingNoise,
+    @JsonIgnore Optional<String> growingSums,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
     @JsonIgnore Optional<Violation> violation) {
@@ -71,6 +73,7 @@ public record Verification(
                 .put("reason", end.getReason()));
     link.ifPresent(checked -> json.put("link", checked));
     missingNoise.ifPresent(warning -> json.put("missingNoise", warning));
+    growingSums.ifPresent(warning -> json.put("growingSums", warning));
     pending.ifPresent(missing -> json.put("pending", missing));
     violation.ifPresent(
         fault -> {

@@ -228,6 +228,7 @@ final class AuditVerifyCommand extends Subcommand {
       out.println(
           "Not proved: that agents have limited each record, and keepers have added noise.");
       result.missingNoise().ifPresent(out::println);
+      result.growingSums().ifPresent(text -> out.println("Warning: " + text));
     }
     printSigned(run, result);
     result.link().ifPresent(out::println);

@@ -1,12 +1,13 @@
 package io.coppice.console.model;
 
+import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
+import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
-import io.coppice.console.common.LoggedModel;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.Dataset;
@@ -24,6 +25,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,6 +51,11 @@ public final class ResultCommand extends Subcommand {
   @ArgGroup(exclusive = true)
   private LogOption.Either log = new LogOption.Either();
 
+  /**
+   * @param origin why the first weights of the series remain unchecked, if they do
+   */
+  private record Verified(Verification run, Optional<String> origin) {}
+
   @Override
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
@@ -71,9 +78,9 @@ public final class ResultCommand extends Subcommand {
         throw UserError.badInput(
             directory + " exists already: remove it, or choose another directory with --out.");
       }
-      String seal = verify(open, run, directory);
+      Verified verified = verify(open, run, directory);
       Optional<RoundProgress> best = view.bestRound();
-      out.printf("Run %s is verified. Its seal is %s.%n", run.id(), seal);
+      out.printf("Run %s is verified. Its seal is %s.%n", run.id(), verified.run().head());
       view.protection().ofModel().forEach(out::println);
       if (!run.algorithm().trainsNetwork()) {
         RunModels.newest(open.log(), run)
@@ -86,11 +93,14 @@ public final class ResultCommand extends Subcommand {
         assess(view);
         return;
       }
-      TrainedModel model = LoggedModel.find(open, run, best.map(RoundProgress::round));
+      TrainedModel model =
+          recompute(open, run, best.map(RoundProgress::round).orElse(view.lastClosedRound()));
       Path file = directory.resolve("model.onnx");
       ModelCard card =
           ModelCard.of(model, open.log(), view)
               .verified("The whole run was recomputed from its signed updates.");
+      verified.origin().ifPresent(card::warn);
+      verified.run().growingSums().ifPresent(card::warn);
       Optional<String> score = own.map(samples -> card.testOn(samples, false));
       Path page = card.write(file);
       out.printf(
@@ -106,6 +116,23 @@ public final class ResultCommand extends Subcommand {
       score.ifPresent(text -> out.printf("On %s, only for you: %s.%n", data, text));
       assess(view);
     }
+  }
+
+  /** A checkpoint would be faster, but the operator could add a forged one after the audit. */
+  private static TrainedModel recompute(OpenLog open, RunDefinition run, int round)
+      throws InterruptedException {
+    try (KafkaEvidence evidence = KafkaEvidence.live(open.log(), run)) {
+      Lineage.Replay replay =
+          Lineage.replay(evidence, run, round, Optional.empty(), Lineage.Updates.UNCONFIRMED, 1);
+      return TrainedModels.of(open.log(), run, replay.model());
+    } catch (Violation e) {
+      throw notVerified(run, e);
+    }
+  }
+
+  private static UserError notVerified(RunDefinition run, Violation why) {
+    return UserError.failed(
+        why, "Run %s is NOT verified, so its model is not fetched: %s", run.id(), why.getMessage());
   }
 
   /** Has the last word. A useless model fails the command, so that no script installs it. */
@@ -155,7 +182,7 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** Verifies the run, and keeps the proof. */
-  private String verify(OpenLog open, RunDefinition run, Path directory)
+  private Verified verify(OpenLog open, RunDefinition run, Path directory)
       throws InterruptedException, IOException {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
         ProgressLine line = new ProgressLine(err, "verifying")) {
@@ -168,16 +195,19 @@ public final class ResultCommand extends Subcommand {
                   verdict -> line.show((verdict.round() - run.firstRound() + 1) / rounds))
               .verify();
       if (!result.holds()) {
-        throw UserError.failed(
-            "Run %s is NOT verified, so its model is not fetched: %s",
-            run.id(), result.violation().map(v -> v.getMessage()).orElse("the log is damaged."));
+        throw notVerified(run, result.violation().orElseThrow());
       }
+      Optional<String> origin = Lineage.uncheckedOrigin(evidence, run);
       new BundleWriter(evidence, "the log", CoppiceVersion.read())
           .write(run, directory.resolve("proof"), line::show);
       line.wipe();
       result.link().ifPresent(out::println);
       result.missingNoise().ifPresent(out::println);
-      return result.head();
+      result.growingSums().ifPresent(text -> out.println("Warning: " + text));
+      origin.ifPresent(out::println);
+      return new Verified(result, origin);
+    } catch (Violation e) {
+      throw notVerified(run, e);
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, e.getMessage());
     }

@@ -5,6 +5,7 @@ import io.coppice.run.Values;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
 import java.util.Arrays;
+import java.util.Optional;
 
 /**
  * Finds aggregates that are far longer than those before. In a private run, nothing else can stop a
@@ -26,10 +27,20 @@ final class LengthLimit {
   /** Late in a run, one hard sample multiplies a tiny sum. Such sums do no harm. */
   private static final double LEAST_GRADIENT = 0.1;
 
+  /** Times the first length. Three jumps just below the limit exceed it. */
+  private static final double SUSPICIOUS_GROWTH = 30;
+
   private final RunDefinition run;
 
   /** Euclidean norm; 0 while it is unknown. */
   private float usual;
+
+  /**
+   * The first length that counted; 0 before. It serves only the warning, so checkpoints lack it.
+   */
+  private double reference;
+
+  private Optional<String> warning = Optional.empty();
 
   LengthLimit(RunDefinition run) {
     this.run = run;
@@ -51,10 +62,30 @@ final class LengthLimit {
     double expected = usual == 0 ? first : Math.max(usual, LEAST_GRADIENT * path);
     boolean skips = length > MOST * expected;
     usual = (float) (skips ? 2 * expected : Math.max(length, FADING * usual));
+    if (!skips && length > 0) {
+      watchGrowth(round, Math.max(length, LEAST_GRADIENT * path));
+    }
     if (run.newMaskAfter(round)) {
       usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;
+      reference = Math.max(reference, path); // pruning makes honest gradients large again
     }
     return skips;
+  }
+
+  private void watchGrowth(int round, double length) {
+    if (reference == 0) {
+      reference = length;
+    } else if (warning.isEmpty() && length > SUSPICIOUS_GROWTH * reference) {
+      warning =
+          Optional.of(
+              "The sum of round %d is %d times as long as the first ones: somebody may send wrong updates."
+                  .formatted(round, Math.round(length / reference)));
+    }
+  }
+
+  /** Names the first sum that counted although it was far longer than those at the start. */
+  Optional<String> warning() {
+    return warning;
   }
 
   /** Appends what it remembers to the checkpoint that a round starts from. */

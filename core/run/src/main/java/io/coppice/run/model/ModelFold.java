@@ -33,6 +33,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
@@ -144,6 +145,11 @@ public final class ModelFold {
    */
   public float[] checkpoint() {
     return limit.checkpoint(nextRound, server.checkpoint(parameters, mask));
+  }
+
+  /** A sentence if the sums have grown suspiciously since the fold began, without being skipped. */
+  public Optional<String> growingSums() {
+    return limit.warning();
   }
 
   public Mask mask() {

@@ -14,6 +14,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Encodings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
@@ -64,6 +65,7 @@ public final class Rules {
       rules.encodings();
       new PrivacyRules(run, rules::expect).check();
       rules.patience();
+      rules.link();
     }
     if (rules.problems.isEmpty()) {
       rules.network();
@@ -208,6 +210,15 @@ public final class Rules {
         agents.getQuorum(),
         agents.getParticipants() == null ? "agents.expected" : "agents.participants",
         asked);
+  }
+
+  private void link() {
+    EarlierRound from = run.getModel() == null ? null : run.getModel().getFrom();
+    expect(
+        from == null || LogKeys.isName(from.getRun()),
+        "model.file",
+        "model.from.run must be a run id: %s.",
+        LogKeys.NAME_WORDS);
   }
 
   private void patience() {

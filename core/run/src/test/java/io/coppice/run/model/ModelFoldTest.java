@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -212,6 +213,36 @@ class ModelFoldTest {
           .isEqualTo(throughout.checkpoint());
     }
     assertThat(verdicts).hasToString(expected);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "1 4.9 24 117, round 3 is 117 times",
+    "1 100 100 100 100 100 100, round 6 is 100 times",
+    "0 0.01 0.3 0.9 100 2.7,"
+  })
+  void sumsThatCreepPastTheLimitCauseAWarning(String lengths, String warning) {
+    TrainingRun definition =
+        Definitions.run("run")
+            .setRounds(8)
+            .setTraining(Definitions.training(10, 10, 0.1, 1.0))
+            .build();
+    definition.getTraining().setLongSums(LongSums.SKIP);
+    RunDefinition limited = RunDefinition.of(definition, 0);
+    Mask all = Mask.full(limited.layout());
+    int values = all.activeParameters();
+    ModelFold fold = started(limited, all, 0, limited.initialParameters(), _ -> {});
+
+    for (String length : lengths.split(" ", -1)) {
+      int round = fold.nextRound();
+      float value = (float) (Double.parseDouble(length) / Math.sqrt(values));
+      fold.onClosed(TestRecords.closed(limited, round, 0, all));
+      TestRecords.aggregate(limited, ShardKind.DELTA, round, 0, values, value)
+          .forEach(fold::onAggregate);
+    }
+
+    assertThat(fold.growingSums().map(text -> text.replaceAll("The sum of | as long.*", "")))
+        .isEqualTo(Optional.ofNullable(warning));
   }
 
   private static ModelFold started(
