@@ -21,6 +21,7 @@ import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
@@ -75,6 +76,7 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
             .map(RunFinished::getFinishedAt)
             .orElse(run.definition().getCreatedAt())
             .toString());
+    json.put("definition", Digests.hex(ContentDigest.of(run.definition())));
     view.finished().ifPresent(_ -> json.put("seal", view.seal()));
     run.lineage(log.runs()).forEach(json.putArray("lineage")::add);
     json.put("secureAggregation", run.isPrivate())
@@ -141,6 +143,16 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
   public ModelCard warn(String sentence) {
     json.withArray("warnings").add(sentence);
     return this;
+  }
+
+  /** The digest of the run's definition; empty on the cards of earlier versions. */
+  public Optional<String> definition() {
+    return Optional.of(json.path("definition").asText()).filter(hex -> hex.matches("[0-9a-f]{64}"));
+  }
+
+  /** Says why nobody should rely on the model. Each prediction repeats that. */
+  public ModelCard unverified(String why) {
+    return verified("NOT verified: " + why).warn("The model's origin is NOT verified: " + why);
   }
 
   /** Says in a sentence who has checked the model. */

@@ -3,10 +3,9 @@ package io.coppice.partner.models;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.consent.PartnerHome;
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.RunModel;
-import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.user.UserError;
@@ -27,7 +26,7 @@ import java.util.stream.Stream;
 
 /**
  * Hands over the verified model of each run that a partner has trained with: once, also after a
- * restart.
+ * restart. A model of doubtful origin is only stored.
  */
 final class FinishedRuns {
 
@@ -46,11 +45,16 @@ final class FinishedRuns {
   private final PartnerHome home;
   private final Log log;
   private final Consumer<String> say;
+  private final Provenance provenance;
+  private final ModelStore store;
+  private boolean hasCheckedOldModels;
 
   FinishedRuns(PartnerHome home, Log log, Consumer<String> say) {
     this.home = home;
     this.log = log;
     this.say = say;
+    provenance = new Provenance(home, log);
+    store = new ModelStore(home);
   }
 
   boolean isOwn(RunDefinition run) {
@@ -69,6 +73,12 @@ final class FinishedRuns {
    */
   boolean takeNew(Taker taker) throws InterruptedException {
     List<RunDefinition> all = log.runs();
+    if (!hasCheckedOldModels) {
+      for (String name : store.best()) {
+        checkOldModel(name, all);
+      }
+      hasCheckedOldModels = true;
+    }
     List<String> done = home.lines(FILE);
     List<RunView> ended =
         RunView.of(log, all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList())
@@ -105,6 +115,35 @@ final class FinishedRuns {
     return waiting.isEmpty();
   }
 
+  /**
+   * Earlier versions checked no origins. Programs may depend on the model, so its owner decides.
+   */
+  private void checkOldModel(String name, List<RunDefinition> all) throws InterruptedException {
+    try {
+      ModelCard card = ModelCard.read(store.file(name));
+      if (card.json().has("definition") || !card.json().has("seal")) {
+        return;
+      }
+      Optional<RunDefinition> run =
+          all.stream()
+              .filter(one -> one.id().equals(card.model().run()))
+              .filter(one -> log.state(one).seal().equals(card.json().get("seal").asText()))
+              .findAny();
+      Optional<String> doubt =
+          run.isPresent() ? provenance.doubt(run.get()) : Optional.of("The log lacks its run.");
+      card.json().put("definition", run.map(Provenance::digest).orElse(null));
+      doubt.map(card::unverified).orElse(card).writeBeside(store.file(name));
+      store.updateSharedCopy().ifPresent(say);
+      doubt.ifPresent(
+          why ->
+              say.accept(
+                  "Warning: Your model %s is NOT verified: %s Choose one that you trust with 'coppice model use'."
+                      .formatted(name, why)));
+    } catch (IOException | DataFormatException e) {
+      say.accept("Model %s cannot be checked: %s".formatted(name, UserError.sentence(e)));
+    }
+  }
+
   private static boolean mayGrow(RunView view, Duration wait) {
     Duration since =
         Duration.between(view.finished().orElseThrow().getFinishedAt(), Instant.now()).abs();
@@ -115,17 +154,17 @@ final class FinishedRuns {
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     RunDefinition run = view.run();
     Assessment assessment = Assessment.of(view);
-    int round = view.bestRound().map(RoundProgress::round).orElse(view.lastClosedRound());
+    int round = chooseRound(view);
     assessment.line().ifPresent(line -> say.accept(run.id() + ": " + line));
     // The model that a run began with must not return after its owner has gone back from it.
     if (assessment.level() == Assessment.Level.USELESS
         || !run.algorithm().predictsAfter(run, round)
-        || (round < 0 && new ModelStore(home).bestOf(series).isPresent())) {
+        || (round < 0 && (Lineage.hasPublicStart(run) || store.bestOf(series).isPresent()))) {
       say.accept("Run " + run.id() + " gives you no new model.");
       return true;
     }
     try {
-      taker.take(view, series, fetch(view, round));
+      handOver(view, round, series, taker);
     } catch (Violation e) {
       if (mayGrow(view, LAST_TEST)) {
         return false; // its last mask may still come
@@ -143,25 +182,38 @@ final class FinishedRuns {
     return true;
   }
 
-  private ModelCard fetch(RunView view, int round) throws InterruptedException {
+  /**
+   * The best round. Without a keeper it avoids the last, which only the others' updates can prove.
+   */
+  private int chooseRound(RunView view) {
     RunDefinition run = view.run();
-    if (!run.keepers().contains(home.partner())) { // it must not download the others' updates
-      return card(view, TrainedModels.best(log, view))
-          .verified(
-              "Not verified here: you rely on the operator, and on the keepers "
-                  + String.join(", ", run.keepers())
-                  + ".");
-    }
-    try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
-      return card(view, Lineage.model(evidence, run, round, Optional.empty(), 1))
-          .verified(
-              round < 0
-                  ? "Not verified here: the run began with these weights."
-                  : "The common model was recomputed here from the signed updates.");
-    }
+    int last = view.lastClosedRound();
+    int best = view.bestRound().map(RoundProgress::round).orElse(last);
+    boolean isLastDispensable =
+        last > 0 && run.algorithm().predictsAfter(run, last - 1) && !run.newMaskAfter(last);
+    return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
   }
 
-  private ModelCard card(RunView view, RunModel model) {
-    return ModelCard.of(TrainedModels.of(log, view.run(), model), log, view);
+  private void handOver(RunView view, int round, String claimedSeries, Taker taker)
+      throws IOException, InterruptedException {
+    RunDefinition run = view.run();
+    Lineage.Replay replay = provenance.replay(run, round);
+    ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view);
+    replay.growingSums().ifPresent(card::warn);
+    replay.growingSums().ifPresent(text -> say.accept(run.id() + ": Warning: " + text));
+    try {
+      Origin origin = provenance.trace(run);
+      String sums =
+          provenance.isKeeper(run)
+              ? "The common model was recomputed here from the signed updates."
+              : "Not verified here: for the sums, you rely on the signatures of the keepers %s."
+                  .formatted(String.join(", ", run.keepers()));
+      taker.take(view, origin.series(), card.verified(sums + " " + origin.trust().sentence));
+    } catch (Provenance.UnverifiedException e) {
+      String name = store.add(claimedSeries, card.unverified(e.getMessage()), card);
+      say.accept(
+          "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'."
+              .formatted(name, e.getMessage()));
+    }
   }
 }

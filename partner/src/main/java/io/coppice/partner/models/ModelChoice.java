@@ -65,6 +65,7 @@ record ModelChoice(
             ? "Model %s stays, because %s %s. 'coppice model use %2$s' takes it anyway."
                 .formatted(best.get(), name, objection.get())
             : promote(name, kept.equals(common) ? "common" : "adapted"));
+    store.updateSharedCopy().ifPresent(say);
   }
 
   /** Only tells of a failure: each retry would fetch, adapt and store the model once more. */
@@ -100,10 +101,7 @@ record ModelChoice(
     }
   }
 
-  /**
-   * Partners do not check the lineage of a run with differential privacy, so it may claim any
-   * series.
-   */
+  /** What rules a model out, however well it scores. */
   private static Optional<String> objection(ModelCard old, ModelCard offered, boolean canCompare) {
     DataSpec before = old.model().data();
     DataSpec after = offered.model().data();
@@ -113,6 +111,12 @@ record ModelChoice(
     }
     if (!after.classes().containsAll(before.classes())) {
       return Optional.of("lacks some of its classes");
+    }
+    // Offsets change no predicted class, so no score shows them. Runs with noise have none.
+    if (after.classes().equals(before.classes())
+        && !offered.model().offsets().equals(old.model().offsets())
+        && !offered.json().path("differentialPrivacy").asBoolean()) {
+      return Optional.of("has other class weights, which shift its probabilities");
     }
     return canCompare || offered.isTested() || !old.isTested()
         ? Optional.empty()

@@ -5,6 +5,8 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Failures;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -12,6 +14,8 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -26,6 +30,7 @@ public record ModelStore(PartnerHome home) {
 
   private static final String MODEL = "model.onnx";
   private static final String COMMON = "common.onnx";
+  private static final String SHARED = "share-path";
 
   /** Has the series of a model, and in a second line the model that was current when it came. */
   private static final String ORIGIN = "origin.txt";
@@ -81,7 +86,22 @@ public record ModelStore(PartnerHome home) {
   }
 
   Optional<String> bestOf(String series) {
-    return target(home.file("series").resolve(series));
+    return target(home.directory().resolve(seriesLink(series)));
+  }
+
+  /** The name comes from the log. */
+  private static Path seriesLink(String series) {
+    UserError.checkName("The series", series);
+    return Path.of("series", series);
+  }
+
+  /** The best model of each series. */
+  List<String> best() {
+    return Stream.ofNullable(home.file("series").toFile().listFiles())
+        .flatMap(Stream::of)
+        .sorted()
+        .flatMap(link -> target(link.toPath()).stream())
+        .toList();
   }
 
   private static Optional<String> target(Path link) {
@@ -98,15 +118,11 @@ public record ModelStore(PartnerHome home) {
   }
 
   /** A sentence for each series but the current one. */
-  public List<String> otherSeries() throws IOException {
-    try (Stream<Path> links = Files.list(home.file("series"))) {
-      return links
-          .sorted()
-          .flatMap(link -> target(link).stream())
-          .filter(name -> !name.equals(current()))
-          .map("You have another series; 'coppice model use %s' changes to it."::formatted)
-          .toList();
-    }
+  public List<String> otherSeries() {
+    return best().stream()
+        .filter(name -> !name.equals(current()))
+        .map("You have another series; 'coppice model use %s' changes to it."::formatted)
+        .toList();
   }
 
   public Path file(String name) {
@@ -137,6 +153,7 @@ public record ModelStore(PartnerHome home) {
    */
   String add(String series, ModelCard kept, ModelCard common) throws IOException {
     String name = kept.model().run();
+    LogKeys.checkName("Run id", name);
     for (int i = 2; !origin(name).isEmpty(); i++) {
       name = kept.model().run() + "." + i;
     }
@@ -158,7 +175,7 @@ public record ModelStore(PartnerHome home) {
    * becomes the current one.
    */
   Path promote(String name) throws IOException {
-    Path series = Path.of("series", origin(name).getFirst());
+    Path series = seriesLink(origin(name).getFirst());
     link(home.subdirectory("series").resolve(series.getFileName()), Path.of("..", "models", name));
     if (!Files.exists(home.file("current"))) {
       link(home.file("current"), series);
@@ -167,7 +184,8 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Makes a model the current one. Later runs of its series may replace it.
+   * Makes a model the current one. The owner thereby accepts its origin, so runs that continue it
+   * may replace it.
    *
    * @throws UserError if there is no such model
    */
@@ -176,8 +194,55 @@ public record ModelStore(PartnerHome home) {
       throw UserError.badInput(
           "You have no model %s; choose a directory in %s.", name, home.file("models"));
     }
+    String series = origin(name).getFirst();
+    Optional<String> definition = UserError.reading(() -> ModelCard.read(file(name))).definition();
     promote(name);
-    link(home.file("current"), Path.of("series", origin(name).getFirst()));
+    link(home.file("current"), seriesLink(series));
+    definition
+        .filter(digest -> Origin.read(home, digest).isEmpty())
+        .ifPresent(digest -> new Origin(series, Origin.Trust.OWNER).write(home, digest));
+    Failures.throwIf(updateSharedCopy(), why -> UserError.failed("%s", why));
+  }
+
+  /**
+   * From now on, keeps a copy of the current model and its card in a directory. Everybody who may
+   * enter that directory can read them.
+   *
+   * @param directory empty ends the copying
+   * @throws UserError if it is missing or cannot be written
+   */
+  public void shareIn(Optional<Path> directory) {
+    directory.ifPresent(path -> UserError.checkWritable("--share", path.resolve(MODEL)));
+    home.write(
+        SHARED,
+        "Where the current model is copied to.",
+        directory.map(Path::toAbsolutePath).stream());
+    Failures.throwIf(updateSharedCopy(), why -> UserError.failed("%s", why));
+  }
+
+  /** Returns what went wrong, in one sentence. */
+  Optional<String> updateSharedCopy() {
+    Optional<Path> directory = home.lines(SHARED).stream().findFirst().map(Path::of);
+    Optional<Path> model = target(home.file("current")).map(this::file);
+    if (directory.isEmpty() || model.isEmpty()) {
+      return Optional.empty();
+    }
+    try {
+      for (String name : List.of(MODEL, MODEL + ".card.json", MODEL + ".card.html")) {
+        WholeFile.write(
+            directory.get().resolve(name),
+            part -> {
+              Files.copy(
+                  model.get().resolveSibling(name), part, StandardCopyOption.REPLACE_EXISTING);
+              Files.setPosixFilePermissions(part, PosixFilePermissions.fromString("rw-r--r--"));
+            });
+      }
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(
+          "The shared model in %s is out of date: %s"
+              .formatted(directory.get(), UserError.sentence(e)));
+    }
   }
 
   /** Tools such as scp copy the directory that a link points at. */

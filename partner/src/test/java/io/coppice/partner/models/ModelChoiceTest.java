@@ -1,6 +1,7 @@
 package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.consent.PartnerHome;
 import io.coppice.learning.data.DataSpec;
@@ -15,6 +16,7 @@ import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -190,6 +192,56 @@ class ModelChoiceTest {
     Files.delete(copy);
     store().use("s2");
     assertThat(store().current()).isEqualTo("s2");
+  }
+
+  @Test
+  void aSeriesIsNoPath() throws IOException {
+    offer(model("s1", 100));
+
+    assertThatThrownBy(() -> choice("x/s").offer(model("s2", 999), Optional::empty))
+        .hasMessageContaining("x/s");
+    assertThat(store().current()).isEqualTo("s1");
+  }
+
+  @Test
+  void shiftedProbabilitiesNeedTheOwner() throws IOException {
+    offer(withOffset("s1", 0.1));
+
+    assertThat(offer(withOffset("s2", 0.1))).isEqualTo("s2");
+    assertThat(offer(withOffset("s3", 2.3))).isEqualTo("s2");
+    assertThat(told.getLast()).contains("shift its probabilities");
+  }
+
+  private static ModelCard withOffset(String run, double offset) {
+    TrainedModel plain = model(run, 100).model();
+    return ModelCard.of(
+        new TrainedModel(
+            run,
+            0,
+            0,
+            plain.architecture(),
+            plain.loss(),
+            plain.data(),
+            plain.mask(),
+            plain.parameters(),
+            "",
+            List.of(0.0, offset)));
+  }
+
+  @Test
+  void aSharedCopyFollowsTheCurrentModel(@TempDir Path shared) throws IOException {
+    Path copy = shared.resolve("model.onnx");
+    store().shareIn(Optional.of(shared));
+    offer(model("s1", 110));
+    offer(model("s2", 100));
+    assertThat(copy).hasSameBinaryContentAs(store().file("s2"));
+    assertThat(Files.getPosixFilePermissions(copy)).contains(PosixFilePermission.OTHERS_READ);
+
+    store().use("s1");
+    store().shareIn(Optional.empty());
+    store().use("s2");
+    assertThat(copy).hasSameBinaryContentAs(store().file("s1"));
+    assertThat(ModelCard.read(copy).warnings()).isEmpty();
   }
 
   @Test

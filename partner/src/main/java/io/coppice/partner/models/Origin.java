@@ -1,0 +1,56 @@
+package io.coppice.partner.models;
+
+import io.coppice.consent.PartnerHome;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Why a partner accepts the initial weights of a run. It is stored under the digest of the run's
+ * definition, because evidence gets archived, and ids return after a restore.
+ *
+ * @param series the id of the first run
+ * @param trust the most that any link back to that run needs
+ */
+record Origin(String series, Trust trust) {
+
+  private static final String DIRECTORY = "origins";
+
+  /** From least to most. */
+  enum Trust {
+    NOBODY("Its initial weights were traced back to a seed or the pretrained MobileNet."),
+    KEEPERS("For the links to earlier runs, you rely on the signatures of their keepers."),
+    OWNER("It descends from a model that you chose with 'coppice model use'."),
+    OPERATOR("It descends from unverified weights of the operator, whom you trust with that.");
+
+    final String sentence;
+
+    Trust(String sentence) {
+      this.sentence = sentence;
+    }
+  }
+
+  Origin needing(Trust more) {
+    return more.compareTo(trust) > 0 ? new Origin(series, more) : this;
+  }
+
+  /** Empty also if the file is damaged, or the owner no longer trusts the operator. */
+  static Optional<Origin> read(PartnerHome home, String definition) {
+    List<String> lines = home.lines(DIRECTORY + "/" + definition);
+    return Stream.of(Trust.values())
+        .filter(trust -> lines.size() == 2 && lines.getLast().equals(trust.name()))
+        .filter(trust -> trust != Trust.OPERATOR || home.trustsOperatorWeights())
+        .map(trust -> new Origin(lines.getFirst(), trust))
+        .findAny();
+  }
+
+  void write(PartnerHome home, String definition) {
+    synchronized (Origin.class) { // writers share a temporary file
+      home.subdirectory(DIRECTORY);
+      home.write(
+          DIRECTORY + "/" + definition,
+          "The series of a run, and whom you trust for its initial weights.",
+          Stream.of(series, trust));
+    }
+  }
+}

@@ -1,0 +1,189 @@
+package io.coppice.partner.models;
+
+import io.coppice.audit.Lineage;
+import io.coppice.audit.Lineage.Updates;
+import io.coppice.audit.Violation;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerSets;
+import io.coppice.partner.models.Origin.Trust;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
+import io.coppice.run.user.Digests;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Signatures;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Decides whether a partner may use the models of a run. Every link back to the first weights must
+ * hold, and the owner must have agreed to each of its runs on the way. Thread-safe.
+ */
+/*
+ * Taking part is another decision: noise protects records from any weights, so partners also train
+ * from weights with a backdoor. No test on their data would find it.
+ */
+public record Provenance(PartnerHome home, Log log) {
+
+  /** Has the reason in one sentence. */
+  static final class UnverifiedException extends Exception {
+    private static final long serialVersionUID = 1;
+
+    UnverifiedException(String sentence) {
+      super(sentence);
+    }
+
+    UnverifiedException(Violation cause) {
+      super(cause.what(), cause);
+    }
+  }
+
+  /**
+   * Checks where the initial weights of a run come from; the run may be unfinished. This can take
+   * an audit of each earlier run, so a success is stored.
+   *
+   * @return why its models must not be used, in one sentence; empty if they may
+   */
+  public Optional<String> doubt(RunDefinition run) throws InterruptedException {
+    try {
+      trace(run);
+      return Optional.empty();
+    } catch (UnverifiedException e) {
+      return Optional.of(e.getMessage());
+    }
+  }
+
+  /**
+   * Recomputes the model after a round from signed records, never from a checkpoint. Ask {@link
+   * #doubt} about its initial weights.
+   *
+   * @param round -1 for the model that the run began with
+   * @throws Violation if a record is wrong or missing
+   */
+  public Lineage.Replay replay(RunDefinition run, int round) throws InterruptedException {
+    // Only round 0 shows that anybody has signed the initial model.
+    Updates updates = round < 0 ? Updates.UNCONFIRMED : updates(run);
+    try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
+      return Lineage.replay(evidence, run, round, Optional.empty(), updates, 1);
+    }
+  }
+
+  Origin trace(RunDefinition run) throws UnverifiedException, InterruptedException {
+    checkAgreed(run);
+    List<RunDefinition> chain = chain(run);
+    int start = chain.size() - 1;
+    while (start > 0 && stored(chain.get(start)).isEmpty()) {
+      start--;
+    }
+    Origin origin = first(chain.get(start));
+    for (int i = start + 1; i < chain.size(); i++) {
+      RunDefinition next = chain.get(i);
+      origin = origin.needing(partners(next));
+      origin = origin.needing(link(next, chain.subList(0, i)));
+      origin.write(home, digest(next));
+    }
+    return origin;
+  }
+
+  /** A run and the ancestors that it claims, oldest first, as far as the log has them. */
+  private List<RunDefinition> chain(RunDefinition run) {
+    Map<String, RunDefinition> unseen = new HashMap<>();
+    log.runs().forEach(one -> unseen.put(one.id(), one));
+    return Stream.iterate(
+            run,
+            Objects::nonNull,
+            one -> one.continuesFrom().map(from -> unseen.remove(from.getRun())).orElse(null))
+        .toList()
+        .reversed();
+  }
+
+  private Origin first(RunDefinition run) throws UnverifiedException {
+    Optional<Origin> stored = stored(run);
+    if (stored.isPresent()) {
+      return stored.get();
+    }
+    Origin origin = new Origin(run.id(), partners(run));
+    if (!Lineage.hasPublicStart(run)) {
+      String gap =
+          run.continuesFrom()
+              .map(from -> "continues run " + from.getRun() + ", which the log lacks.")
+              .orElse("began with weights of the operator, whom you do not trust with that.");
+      origin = origin.needing(operator("Run " + run.id() + " " + gap));
+    }
+    origin.write(home, digest(run));
+    return origin;
+  }
+
+  /** Invented partners could have trained any weights. */
+  private Trust partners(RunDefinition run) throws UnverifiedException {
+    if (isMember(run)) {
+      checkAgreed(run);
+    }
+    return run.isPrivate() && run.partners().stream().allMatch(new PartnerSets(home)::knows)
+        ? Trust.NOBODY
+        : operator("Run " + run.id() + " was open, or had partners that you do not know.");
+  }
+
+  private Trust link(RunDefinition run, List<RunDefinition> ancestors)
+      throws UnverifiedException, InterruptedException {
+    RunDefinition earlier = ancestors.getLast();
+    if (isMember(run) && !isKeeper(run) && Lineage.isConfirmedByKeepers(log, run, earlier)) {
+      return Trust.KEEPERS; // the owner has agreed to rely on them
+    }
+    try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
+      if (Lineage.check(evidence, run, earlier, updates(earlier), 1).isEmpty()) {
+        return Trust.NOBODY;
+      }
+    } catch (Violation e) {
+      throw new UnverifiedException(e);
+    }
+    // A newcomer must rely on those before it. Later, the operator could pick careless keepers.
+    boolean mayRely = isMember(run) || ancestors.stream().noneMatch(this::isMember);
+    return mayRely && run.isPrivate() && Lineage.isConfirmedByKeepers(log, run, earlier)
+        ? Trust.KEEPERS
+        : operator(
+            "The initial weights of %s cannot be checked, because run %s is archived or damaged."
+                .formatted(run.id(), earlier.id()));
+  }
+
+  /** Only the owner's trust bridges a gap in the evidence. */
+  private Trust operator(String gap) throws UnverifiedException {
+    if (!home.trustsOperatorWeights()) {
+      throw new UnverifiedException(gap);
+    }
+    return Trust.OPERATOR;
+  }
+
+  private void checkAgreed(RunDefinition run) throws UnverifiedException {
+    if (!new ConsentPolicy(home).hasAgreedTo(run)) {
+      throw new UnverifiedException("You have not agreed to run " + run.id() + ".");
+    }
+  }
+
+  private boolean isMember(RunDefinition run) {
+    return run.partners()
+        .contains(new Partner(home.partner(), Signatures.encode(home.key().getPublic())));
+  }
+
+  boolean isKeeper(RunDefinition run) {
+    return run.keepers().contains(home.partner());
+  }
+
+  private Updates updates(RunDefinition run) {
+    return isKeeper(run) ? Updates.ALL : Updates.UNCONFIRMED;
+  }
+
+  private Optional<Origin> stored(RunDefinition run) {
+    return Origin.read(home, digest(run));
+  }
+
+  static String digest(RunDefinition run) {
+    return Digests.hex(ContentDigest.of(run.definition()));
+  }
+}
