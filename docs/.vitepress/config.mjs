@@ -25,6 +25,7 @@ const navigation = {
     'Train for years': 'docs/years.md',
     'Thin links': 'docs/thin-links.md',
     'Model files': 'docs/model-files.md',
+    'Java API': 'docs/java.md',
     Microcontrollers: 'docs/microcontrollers.md',
   },
   Operator: {
