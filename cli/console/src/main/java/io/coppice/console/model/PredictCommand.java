@@ -1,7 +1,7 @@
 package io.coppice.console.model;
 
 import io.coppice.console.common.Subcommand;
-import io.coppice.console.predict.Prediction;
+import io.coppice.console.predict.PredictionReport;
 import io.coppice.console.predict.VideoPrediction;
 import io.coppice.console.predict.VideoSource;
 import io.coppice.partner.card.ModelCard;
@@ -109,8 +109,8 @@ public final class PredictCommand extends Subcommand {
     }
     checkNotOverwritten(data);
     ModelCard card = readModel();
-    Prediction prediction =
-        new Prediction(card.model(), data, partner.flatMap(store -> store.home().data()));
+    PredictionReport prediction =
+        new PredictionReport(card.model(), data, partner.flatMap(store -> store.home().data()));
     if (predictions == null) {
       prediction.write(out, json);
     } else {

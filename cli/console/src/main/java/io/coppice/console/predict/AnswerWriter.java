@@ -4,12 +4,12 @@ import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.predict.Prediction;
 import io.coppice.run.user.Csv;
 import java.io.IOException;
 import java.io.Writer;
 import java.math.BigDecimal;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -24,7 +24,7 @@ final class AnswerWriter {
 
   private final Writer out;
   private final boolean isJson;
-  private final DataSpec model;
+
   private final List<String> titles = new ArrayList<>();
 
   /**
@@ -34,7 +34,7 @@ final class AnswerWriter {
   AnswerWriter(Writer out, boolean isJson, List<String> keys, DataSpec model) throws IOException {
     this.out = out;
     this.isJson = isJson;
-    this.model = model;
+
     titles.add("predicted");
     model.classes().forEach(name -> titles.add("p_" + name));
     titles.add("warning");
@@ -58,23 +58,21 @@ final class AnswerWriter {
    * Writes an answer.
    *
    * @param keys a text or a number for each key column
-   * @param predicted number of the class; ignored if the model predicts a number
-   * @param values finite: the probability of each class, or only the predicted number. Empty for no
-   *     answer
-   * @param warning may be empty
    * @return the cells as text
    */
-  List<String> write(List<?> keys, int predicted, double[] values, String warning)
-      throws IOException {
+  List<String> write(List<?> keys, Prediction prediction) throws IOException {
     List<Object> cells = new ArrayList<>(keys);
-    if (values.length > 0 && model.target().isPresent()) {
-      cells.add((float) values[0]);
-    } else if (values.length > 0) {
-      cells.add(model.classes().get(predicted));
-      Arrays.stream(values).forEach(p -> cells.add(BigDecimal.valueOf(Math.round(1e4 * p), 4)));
+    if (prediction.value() != null) {
+      cells.add(prediction.value().floatValue());
+    } else {
+      cells.add(prediction.label());
+      prediction
+          .probabilities()
+          .values()
+          .forEach(p -> cells.add(BigDecimal.valueOf(Math.round(1e4 * p), 4)));
     }
     cells.addAll(Collections.nCopies(titles.size() - 1 - cells.size(), null));
-    cells.add(warning.isEmpty() ? null : warning);
+    cells.add(prediction.warnings().isEmpty() ? null : String.join("; ", prediction.warnings()));
     return write(cells);
   }
 

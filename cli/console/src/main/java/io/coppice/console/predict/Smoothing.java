@@ -1,48 +1,52 @@
 package io.coppice.console.predict;
 
+import io.coppice.learning.predict.Prediction;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Objects;
 
 /**
  * A majority vote over the frames of the last half second. Votes respect class weights, which the
  * mean of probabilities would not.
  */
 final class Smoothing {
-  /** In place of a class, for a frame without an answer. */
-  static final int NONE = -1;
 
   private static final long WINDOW_MILLIS = 500;
 
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Vote(long millis, int label, double[] values) {}
+  private record Vote(long millis, Prediction prediction) {}
 
   private final Deque<Vote> votes = new ArrayDeque<>();
-  private int winner = NONE;
+  private Prediction winner = Prediction.none("no frame yet");
 
   /**
-   * Counts a frame, and returns the class to show. A new one needs more than twice the votes of the
-   * old one, so a close race does not flicker.
-   *
-   * @param values by class; empty for {@link #NONE}
+   * Counts a frame, and returns a prediction with the class to show. A new one needs more than
+   * twice the votes of the old one, so a close race does not flicker.
    */
-  int add(long millis, int label, double[] values) {
+  Prediction add(long millis, Prediction frame) {
     votes.removeIf(vote -> Math.abs(millis - vote.millis) >= WINDOW_MILLIS); // clocks may go back
-    votes.add(new Vote(millis, label, values));
-    if (label != winner && count(label) > 2 * count(winner)) {
-      winner = label;
+    votes.add(new Vote(millis, frame));
+    if (count(frame) > 2 * count(winner)) {
+      winner = frame;
     }
     return winner;
   }
 
-  private long count(int label) {
-    return votes.stream().filter(vote -> vote.label == label).count();
+  private long count(Prediction like) {
+    return votes.stream()
+        .map(Vote::prediction)
+        .filter(
+            one ->
+                one.isAnswered() == like.isAnswered() && Objects.equals(one.label(), like.label()))
+        .count();
   }
 
-  /** The mean value of the class to show, which must not be {@link #NONE}. */
+  /** The mean probability of the class to show, or the mean number. There must be an answer. */
   double mean() {
     return votes.stream()
-        .filter(vote -> vote.label != NONE)
-        .mapToDouble(vote -> vote.values[winner])
+        .map(Vote::prediction)
+        .filter(Prediction::isAnswered)
+        .mapToDouble(
+            one -> one.value() != null ? one.value() : one.probabilities().get(winner.label()))
         .average()
         .orElseThrow();
   }

@@ -5,11 +5,9 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.ImageInput;
-import io.coppice.learning.engine.KernelPolicy;
-import io.coppice.learning.export.CompactModel;
-import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.training.Predictor;
+import io.coppice.learning.predict.Model;
+import io.coppice.learning.predict.Prediction;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
 import io.coppice.run.user.UserError;
@@ -39,7 +37,7 @@ public final class VideoPrediction implements AutoCloseable {
   private final DataSpec data;
   private final VideoSource source;
   private final ImageInput input;
-  private final Predictor predictor;
+  private final Model model;
   private final PrintWriter changes;
   private final PrintWriter err;
   private final Smoothing smoothing = new Smoothing();
@@ -65,7 +63,7 @@ public final class VideoPrediction implements AutoCloseable {
     this.data = model.data();
     this.source = source;
     this.input = UserError.reading("--video", model::imageInput);
-    this.predictor = CompactModel.of(model).predictor(1, KernelPolicy.USUAL);
+    this.model = new Model(model);
     this.changes = changes;
     this.err = err;
   }
@@ -133,34 +131,23 @@ public final class VideoPrediction implements AutoCloseable {
 
   private void answer(Frame frame, AnswerWriter writer) throws IOException {
     long start = System.nanoTime();
-    byte[] rgb = frame.rgb();
-    predictor.read(input.read(rgb));
-    predictor.compute();
-    double[] values = Predictions.values(predictor, 0, data.target());
+    Prediction prediction = model.predictFrame(frame.rgb());
     nanos[(int) (taken++ % nanos.length)] = System.nanoTime() - start;
-    boolean hasOneColour = Arrays.equals(rgb, 3, rgb.length, rgb, 0, rgb.length - 3);
-    int label = predictor.predicted(0);
-    String warning = "";
-    if (hasOneColour || !Arrays.stream(values).allMatch(Double::isFinite)) {
-      warning = hasOneColour ? "empty" : "the model's output is not a number";
-      label = Smoothing.NONE;
-      values = new double[0];
-    }
-    Object smoothed = smooth(frame.millis(), label, values);
+    Object smoothed = smooth(frame.millis(), prediction);
     Object when = source.isLive() ? time(frame.millis()) : BigDecimal.valueOf(frame.millis(), 3);
-    writer.write(Arrays.asList(frames, when, smoothed), label, values, warning);
+    writer.write(Arrays.asList(frames, when, smoothed), prediction);
   }
 
   /** Shows and returns the smoothed answer: a class, a number, or null for none. */
-  private Object smooth(long millis, int label, double[] values) {
-    int winner = smoothing.add(millis, label, values);
-    if (winner == Smoothing.NONE) {
+  private Object smooth(long millis, Prediction prediction) {
+    Prediction winner = smoothing.add(millis, prediction);
+    if (!winner.isAnswered()) {
       show(millis, "(no answer)", "");
       return null;
     }
     if (data.target().isEmpty()) {
-      show(millis, data.classes().get(winner), "  " + Figures.decimals(smoothing.mean(), 2));
-      return data.classes().get(winner);
+      show(millis, winner.label(), "  " + Figures.decimals(smoothing.mean(), 2));
+      return winner.label();
     }
     // A number changes with nearly every frame.
     if (shown == null || Math.abs(millis - shownAt) >= PAUSE.toMillis()) {
@@ -203,6 +190,6 @@ public final class VideoPrediction implements AutoCloseable {
 
   @Override
   public void close() {
-    predictor.close();
+    model.close();
   }
 }

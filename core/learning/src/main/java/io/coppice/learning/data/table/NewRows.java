@@ -1,11 +1,13 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.Vocabulary;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
@@ -13,6 +15,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
@@ -31,6 +34,7 @@ public final class NewRows {
   private static final double DRIFT = 0.5;
 
   private final TableSamples samples;
+  private final DataSpec model;
   private final Map<Feature, Column> read = new LinkedHashMap<>();
   private final Map<String, Vocabulary> words = new HashMap<>();
   private final List<Column> others;
@@ -40,6 +44,7 @@ public final class NewRows {
    */
   public NewRows(TableSamples samples, DataSpec model) {
     this.samples = samples;
+    this.model = model;
     for (Feature feature : model.columns()) {
       read.put(feature, samples.table().column(feature.name()));
       if (feature instanceof Feature.Category(String name, List<String> values)) {
@@ -54,6 +59,50 @@ public final class NewRows {
                     !read.containsValue(column)
                         || (samples.length() > 1 && words.containsKey(column.name())))
             .toList();
+  }
+
+  /**
+   * One sample of successive rows in memory. Their cells mean the same as in a file.
+   *
+   * @throws DataFormatException if a row lacks a column of the model
+   */
+  public static NewRows of(List<? extends Map<String, ?>> rows, DataSpec model) {
+    List<String> names = model.columns().stream().map(Feature::name).toList();
+    Table table = new Table(TableOptions.DEFAULTS, false);
+    table.begin(Path.of("rows"), "row ", names);
+    for (Map<String, ?> row : rows) {
+      for (int c = 0; c < names.size(); c++) {
+        table.add(c, row.get(key(row, names.get(c))));
+      }
+      table.endRow(table.rows() + 1L);
+    }
+    ClassColumn none = new ClassColumn(Optional.empty(), "");
+    return new NewRows(
+        new TableSamples(table, none, Optional.empty(), new int[1], rows.size()), model);
+  }
+
+  /** A misspelt key must not pass for a missing value. */
+  private static String key(Map<String, ?> row, String column) {
+    if (row.containsKey(column)) {
+      return column;
+    }
+    return row.keySet().stream()
+        .filter(key -> Notation.composed(key).equalsIgnoreCase(column))
+        .findFirst()
+        .orElseThrow(
+            () ->
+                new DataFormatException(
+                    "The row has no column %s; give null if its value is missing.", column));
+  }
+
+  /** A sample as the network takes it. */
+  public float[] inputs(int sample) {
+    float[] inputs = new float[model.inputs() * samples.length()];
+    TableInputs.of(samples, model.columns()).copy(sample, inputs, 0);
+    if (!model.scaling().isNone()) {
+      model.scaling().apply(inputs, 0, samples.length());
+    }
+    return inputs;
   }
 
   /**

@@ -62,6 +62,8 @@ public record TableOptions(
 
   private static final ObjectMapper MAPPER = new ObjectMapper().registerModule(new Jdk8Module());
 
+  static final TableOptions DEFAULTS = MAPPER.convertValue(Map.of(), TableOptions.class);
+
   /** Jackson passes null for keys that the file lacks. */
   public TableOptions {
     ignore = all(ignore);

@@ -6,10 +6,11 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.table.NewRows;
-import io.coppice.learning.data.table.TableSamples;
-import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.predict.Model;
+import io.coppice.learning.predict.PredictedData;
+import io.coppice.learning.predict.Prediction;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
@@ -26,14 +27,14 @@ import java.util.OptionalDouble;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
-/** Answers each row or image of new data, and says which answers deserve less trust. */
-public final class Prediction {
+/** Prints the prediction for each row or image of new data, and notes on all of them. */
+public final class PredictionReport {
 
   private static final int SHOWN = 10;
-  private static final double[] NO_ANSWER = {};
 
   private final DataSpec model;
   private final Dataset data;
+  private final PredictedData predicted;
   private final Predictions answers;
   private final Optional<NewRows> rows;
   private final BitSet answered = new BitSet();
@@ -43,19 +44,21 @@ public final class Prediction {
    * @param trainedOn the owner's training data, if they are known
    * @throws UserError if the data cannot be read, or do not fit the model
    */
-  public Prediction(TrainedModel trained, Path path, Optional<Path> trainedOn) throws IOException {
+  public PredictionReport(TrainedModel trained, Path path, Optional<Path> trainedOn)
+      throws IOException {
     model = trained.data();
-    int window =
-        model.columns().isEmpty()
-            ? 0
-            : trained.architecture().stack().input().size() / model.inputs();
-    Function<Path, Dataset> reader =
-        file -> UserError.reading("--data", () -> Datasets.openToPredict(file, window, trainedOn));
-    data = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
-    answers = UserError.reading("--data", () -> new Predictions(CompactModel.of(trained), data));
-    rows = TableSamples.of(data).map(table -> new NewRows(table, model));
+    try (Model opened = new Model(trained)) {
+      Function<Path, Dataset> reader =
+          file ->
+              UserError.reading(
+                  "--data", () -> Datasets.openToPredict(file, opened.window(), trainedOn));
+      data = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
+      predicted = UserError.reading("--data", () -> opened.predictAll(data));
+    }
+    answers = predicted.outputs();
+    rows = predicted.rows();
     IntStream.range(0, data.size())
-        .filter(i -> !isEmpty(i) && Arrays.stream(answers.values(i)).allMatch(Double::isFinite))
+        .filter(i -> predicted.get(i).isAnswered())
         .forEach(answered::set);
   }
 
@@ -76,25 +79,6 @@ public final class Prediction {
     return reader.apply(Files.write(file, bytes));
   }
 
-  /** A row without values, or an image of one colour. */
-  private boolean isEmpty(int sample) {
-    if (!data.samples().areImages()) {
-      return rows.filter(table -> table.missing(sample) == 1).isPresent();
-    }
-    Dataset images = answers.inputs();
-    float[] pixels = new float[images.imageSize()];
-    images.copySample(sample, pixels, 0);
-    int plane = images.height() * images.width();
-    return IntStream.range(0, pixels.length).allMatch(i -> pixels[i] == pixels[i - i % plane]);
-  }
-
-  private String warning(int sample) {
-    if (!answered.get(sample)) {
-      return isEmpty(sample) ? "empty" : "the model's output is not a number";
-    }
-    return rows.map(table -> String.join("; ", table.doubts(sample))).orElse("");
-  }
-
   /** Writes all answers, and returns the first ones as a table for people. */
   public TextTable write(Writer out, boolean isJson) throws IOException {
     boolean areImages = data.samples().areImages();
@@ -112,7 +96,7 @@ public final class Prediction {
     for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
       List<String> cells;
       if (leftOut.get(row)) {
-        cells = writer.write(List.of(row + 1), 0, NO_ANSWER, "empty or unreadable");
+        cells = writer.write(List.of(row + 1), Prediction.none("empty or unreadable"));
       } else {
         int i = next++;
         List<Object> keys = new ArrayList<>();
@@ -121,12 +105,7 @@ public final class Prediction {
         if (addsLabel) {
           keys.add(data.className(i));
         }
-        cells =
-            writer.write(
-                keys,
-                answers.predicted(i),
-                answered.get(i) ? answers.values(i) : NO_ANSWER,
-                warning(i));
+        cells = writer.write(keys, predicted.get(i));
       }
       if (row < SHOWN) {
         first.row(cells.toArray());
@@ -150,7 +129,10 @@ public final class Prediction {
             .formatted(
                 Figures.count(answered.cardinality()),
                 Figures.count((long) data.size() + data.leftOutRows().cardinality()),
-                Figures.count(answered.stream().filter(i -> !warning(i).isEmpty()).count())));
+                Figures.count(
+                    answered.stream()
+                        .filter(i -> !predicted.get(i).warnings().isEmpty())
+                        .count())));
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
       notes.add(

@@ -24,7 +24,7 @@ import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class PredictionTest {
+class PredictionReportTest {
 
   private static final List<Feature> COLUMNS =
       List.of(
@@ -45,16 +45,17 @@ class PredictionTest {
         "any", 0, 0, network, loss, data, Mask.full(network.layout()), parameters, "", List.of());
   }
 
-  private Prediction of(TrainedModel model, String table) throws IOException {
-    return new Prediction(
+  private PredictionReport of(TrainedModel model, String table) throws IOException {
+    return new PredictionReport(
         model, Files.writeString(directory.resolve("new.csv"), table), Optional.empty());
   }
 
-  private Prediction of(String table) throws IOException {
+  private PredictionReport of(String table) throws IOException {
     return of(model(TABLE, 4, 1, 1), table);
   }
 
-  private static List<String> lines(Prediction prediction, boolean isJson) throws IOException {
+  private static List<String> lines(PredictionReport prediction, boolean isJson)
+      throws IOException {
     StringWriter out = new StringWriter();
     prediction.write(out, isJson);
     return out.toString().lines().toList();
@@ -62,7 +63,7 @@ class PredictionTest {
 
   @Test
   void everyRowKeepsItsIdentifierAndOddOnesAreMarked() throws IOException {
-    Prediction prediction =
+    PredictionReport prediction =
         of("Fall,crp,oxygen\n007,12,None\n\"a,b\",,\n,,\n123456789012,97,mask\n9,high,tube\n,,\n");
     assertThat(lines(prediction, false))
         .containsExactly(
@@ -100,7 +101,7 @@ class PredictionTest {
     try {
       assertThat(
               lines(
-                  new Prediction(model(TABLE, 4, 1, 1), Path.of("-"), Optional.of(directory)),
+                  new PredictionReport(model(TABLE, 4, 1, 1), Path.of("-"), Optional.of(directory)),
                   true))
           .containsExactly(
               "{\"row\":1,\"input_warning\":\"x\",\"predicted\":\"ill\",\"p_ill\":0.5000,\"p_well\":0.5000,\"warning\":null}");
@@ -126,7 +127,7 @@ class PredictionTest {
 
   @Test
   void driftAndWrongProbabilitiesAreTold() throws IOException {
-    Prediction usual = of("crp,oxygen\n" + "8,mask\n12,None\n".repeat(250));
+    PredictionReport usual = of("crp,oxygen\n" + "8,mask\n12,None\n".repeat(250));
     assertThat(usual.notes(OptionalDouble.of(0.7))).noneMatch(note -> note.contains("Warning"));
     assertThat(usual.notes(OptionalDouble.of(0.67)).getLast()).contains("0.73", "0.67", "too sure");
     assertThat(
@@ -147,13 +148,15 @@ class PredictionTest {
         Files.createDirectory(directory.resolve("monday")).resolve("a.png"));
     Files.writeString(directory.resolve("answers.csv"), "image,predicted\ndot.png,0\n");
     TrainedModel model = model(DataSpec.numbered(2), 3, 4, 4);
-    assertThat(lines(new Prediction(model, directory, Optional.empty()), false))
+    assertThat(lines(new PredictionReport(model, directory, Optional.empty()), false))
         .containsExactly(
             "image,predicted,p_0,p_1,warning",
             "dark.png,,,,empty",
             "dot.png,0,0.7311,0.2689,",
             "monday/a.png,0,0.7311,0.2689,");
-    assertThat(lines(new Prediction(model, directory.resolve("dot.png"), Optional.empty()), false))
+    assertThat(
+            lines(
+                new PredictionReport(model, directory.resolve("dot.png"), Optional.empty()), false))
         .endsWith("dot.png,0,0.7311,0.2689,");
   }
 }
