@@ -21,9 +21,15 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.Predictor;
+import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
+import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,6 +130,46 @@ class ModelTest {
     assertThatThrownBy(() -> new Model(model(signals)).predict(image(1)))
         .isInstanceOf(DataFormatException.class)
         .hasMessageContaining("with the means [33.0, 33.0, 33.0], not on images");
+  }
+
+  /** The class path has no Kafka. */
+  @Test
+  void theExampleServesImages() throws Exception {
+    Path example = Repository.file("examples/library/src/main/java/clinic/ImageService.java");
+    Process service =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "--add-modules",
+                "jdk.incubator.vector",
+                "-cp",
+                System.getProperty("java.class.path"),
+                example.toString(),
+                file.toString(),
+                "0")
+            .redirectError(directory.resolve("errors").toFile())
+            .start();
+    try (BufferedReader out = service.inputReader();
+        HttpClient client = HttpClient.newHttpClient()) {
+      String line =
+          out.lines()
+              .filter(said -> said.startsWith("Send "))
+              .findFirst()
+              .orElseThrow(() -> new AssertionError("See " + directory.resolve("errors")));
+      URI address = URI.create(line.substring(line.indexOf("http")));
+      assertThat(post(client, address, image(1)).body())
+          .matches("(cat|dog|hen) [01][.][0-9E-]+\\n");
+      assertThat(post(client, address, new byte[3]).statusCode()).isEqualTo(400);
+    } finally {
+      service.destroy();
+    }
+  }
+
+  private static HttpResponse<String> post(HttpClient client, URI address, byte[] image)
+      throws Exception {
+    return client.send(
+        HttpRequest.newBuilder(address).POST(HttpRequest.BodyPublishers.ofByteArray(image)).build(),
+        HttpResponse.BodyHandlers.ofString());
   }
 
   private static Model ofTable(int window, DataSpec data) {

@@ -1,0 +1,2 @@
+/** Two programs that use Coppice as a library. */
+package clinic;
