@@ -18,6 +18,7 @@ import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.partner.models.LabelCheck;
 import io.coppice.partner.models.LocalBaseline;
 import io.coppice.partner.models.ModelStore;
+import io.coppice.partner.models.Provenance;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -287,7 +288,7 @@ public final class PartnerNode implements AutoCloseable {
    * Waits until a run has ended, and its model is checked and stored. The run need not exist yet.
    *
    * @return the ONNX file
-   * @throws UserError if the run gives this partner no model, or the partner ends before
+   * @throws UserError if the run gives this partner no verified model, or the partner ends before
    */
   public Path awaitModel(String runId) throws InterruptedException {
     UserError.checkName("The run", runId);
@@ -296,10 +297,14 @@ public final class PartnerNode implements AutoCloseable {
         throw UserError.failed("The partner was closed before run %s gave a model.", runId);
       }
     }
-    Path file = new ModelStore(home).file(runId);
+    ModelStore store = new ModelStore(home);
+    Path file = store.file(runId);
     if (Files.notExists(file)) {
       throw UserError.failed(
           "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
+    }
+    if (!store.isVerified(runId)) {
+      throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
     }
     return file;
   }
@@ -341,7 +346,7 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     @Override
-    public AgentData samplesFor(RunDefinition run) {
+    public AgentData samplesFor(RunDefinition run) throws InterruptedException {
       run.continuesFrom()
           .flatMap(from -> log.find(Optional.of(from.getRun())))
           .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
@@ -349,6 +354,10 @@ public final class PartnerNode implements AutoCloseable {
       if (run.hasDifferentialPrivacy()) {
         List<String> promise = PrivacyGuarantee.of(run, log::runs).promise();
         say("Run " + run.id() + " has differential privacy. " + String.join(" ", promise));
+        // Now, because the earlier run may be archived as soon as this one ends.
+        new Provenance(home, log)
+            .doubt(run)
+            .ifPresent(why -> say("The model of " + run.id() + " will not become current: " + why));
       }
       return data.samplesFor(run);
     }

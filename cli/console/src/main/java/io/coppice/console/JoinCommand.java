@@ -5,6 +5,7 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.BootService;
 import io.coppice.console.join.TerminalApprover;
 import io.coppice.partner.PartnerNode;
+import io.coppice.partner.models.ModelStore;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
 import io.coppice.service.StopSignal;
@@ -40,6 +41,9 @@ final class JoinCommand extends Subcommand {
 
   @Option(names = "--max-epsilon", paramLabel = "LIMIT")
   private String maxEpsilon;
+
+  @Option(names = "--share", paramLabel = "DIR")
+  private Path shared;
 
   @Option(names = "--install-service")
   private boolean installsService;
@@ -78,6 +82,10 @@ final class JoinCommand extends Subcommand {
     }
     PartnerNode.Builder partner = configure(PartnerNode.builder(file, home.directory()));
     home.checkVersion();
+    if (shared != null) {
+      new ModelStore(home)
+          .shareIn(Optional.of(shared).filter(path -> !path.equals(Path.of("none"))));
+    }
     if (home.isInUse()) {
       answerForService(home, partner);
       return;

@@ -14,5 +14,5 @@ public interface PartnerData {
   }
 
   /** The samples. The agent asks for them only after the owner has agreed to the run. */
-  AgentData samplesFor(RunDefinition run);
+  AgentData samplesFor(RunDefinition run) throws InterruptedException;
 }

@@ -21,7 +21,6 @@ import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
@@ -76,7 +75,7 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
             .map(RunFinished::getFinishedAt)
             .orElse(run.definition().getCreatedAt())
             .toString());
-    json.put("definition", Digests.hex(ContentDigest.of(run.definition())));
+    json.put("definition", run.digest());
     view.finished().ifPresent(_ -> json.put("seal", view.seal()));
     run.lineage(log.runs()).forEach(json.putArray("lineage")::add);
     json.put("secureAggregation", run.isPrivate())

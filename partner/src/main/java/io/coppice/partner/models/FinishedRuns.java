@@ -131,7 +131,7 @@ final class FinishedRuns {
               .findAny();
       Optional<String> doubt =
           run.isPresent() ? provenance.doubt(run.get()) : Optional.of("The log lacks its run.");
-      card.json().put("definition", run.map(Provenance::digest).orElse(null));
+      card.json().put("definition", run.map(RunDefinition::digest).orElse(null));
       doubt.map(card::unverified).orElse(card).writeBeside(store.file(name));
       store.updateSharedCopy().ifPresent(say);
       doubt.ifPresent(

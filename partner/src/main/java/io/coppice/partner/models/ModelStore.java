@@ -129,6 +129,14 @@ public record ModelStore(PartnerHome home) {
     return home.file("models").resolve(name).resolve(MODEL);
   }
 
+  /** Whether the origin of a stored model was verified here, or its owner has accepted it. */
+  public boolean isVerified(String name) {
+    return ModelCard.read(file(name))
+        .definition()
+        .flatMap(digest -> Origin.read(home, digest))
+        .isPresent();
+  }
+
   /** A model as it was before any adaptation. */
   Path common(String name) {
     Path common = file(name).resolveSibling(COMMON);
@@ -213,6 +221,7 @@ public record ModelStore(PartnerHome home) {
    */
   public void shareIn(Optional<Path> directory) {
     directory.ifPresent(path -> UserError.checkWritable("--share", path.resolve(MODEL)));
+    home.subdirectory(""); // the first start has not created it yet
     home.write(
         SHARED,
         "Where the current model is copied to.",

@@ -5,13 +5,10 @@ import io.coppice.audit.Lineage.Updates;
 import io.coppice.audit.Violation;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
-import io.coppice.consent.PartnerSets;
 import io.coppice.partner.models.Origin.Trust;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.Digests;
-import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import java.util.HashMap;
@@ -86,7 +83,7 @@ public record Provenance(PartnerHome home, Log log) {
       RunDefinition next = chain.get(i);
       origin = origin.needing(partners(next));
       origin = origin.needing(link(next, chain.subList(0, i)));
-      origin.write(home, digest(next));
+      origin.write(home, next.digest());
     }
     return origin;
   }
@@ -116,7 +113,7 @@ public record Provenance(PartnerHome home, Log log) {
               .orElse("began with weights of the operator, whom you do not trust with that.");
       origin = origin.needing(operator("Run " + run.id() + " " + gap));
     }
-    origin.write(home, digest(run));
+    origin.write(home, run.digest());
     return origin;
   }
 
@@ -125,7 +122,7 @@ public record Provenance(PartnerHome home, Log log) {
     if (isMember(run)) {
       checkAgreed(run);
     }
-    return run.isPrivate() && run.partners().stream().allMatch(new PartnerSets(home)::knows)
+    return run.isPrivate() && run.partners().stream().allMatch(home.sets()::knows)
         ? Trust.NOBODY
         : operator("Run " + run.id() + " was open, or had partners that you do not know.");
   }
@@ -180,10 +177,6 @@ public record Provenance(PartnerHome home, Log log) {
   }
 
   private Optional<Origin> stored(RunDefinition run) {
-    return Origin.read(home, digest(run));
-  }
-
-  static String digest(RunDefinition run) {
-    return Digests.hex(ContentDigest.of(run.definition()));
+    return Origin.read(home, run.digest());
   }
 }

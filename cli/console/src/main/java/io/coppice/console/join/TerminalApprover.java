@@ -120,7 +120,7 @@ public final class TerminalApprover implements Approver {
         Run %s has no keeper of yours. Its keepers are %s.
           trust  Your updates stay secret if one of them is honest. Together they can read your
                  updates, and leave out the noise of differential privacy.
-          checks You download no updates of others. So these keepers check in your place that the
+          checks You download few updates of others. So these keepers check in your place that the
                  operator crafts no model. A keeper with --verify false does not.
           sums   Without noise, each sum has all partners. With noise, some may be away.
                  Comparing such sums can show what your data add on average.
