@@ -14,16 +14,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** This version still verifies the runs of an earlier one, bit for bit. */
+/** This version still verifies the runs of commit b26cec5a, bit for bit. Their data are made up. */
 class ReleasedBundleTest {
 
   private static final Path BUNDLES =
-      Path.of(System.getProperty("basedir", ""), "src/test/resources/released/0.1.0");
+      Path.of(System.getProperty("basedir", ""), "src/test/resources/released/b26cec5a");
 
   @ParameterizedTest
   @CsvSource({
-    "open, 3, c352b25939f3e0aa5a2d907e66869a0e4d894f1fdd6d714a69a9d4665ee0d610",
-    "private, 2, 0330dd472d846e23b72bb19459f61a888b7aedcd1634a6b6d59ce59dcf36636c"
+    "fedavg-open, 2, d6883c432c888fe49a37b9518d37067ebfc853808ffd63c06737b2bb7389e07a",
+    "fedavg-private, 2, 186eb8f993a78c8b11dac3382d660d3e1c96ad2c5ce7cab2bfebbeb8b6dc77e8",
+    "dpsgd, 0, 05262e5288a06951aaf18a36e0ceb88a42e1ac670b8a36ee8bef817f5557e4ec",
+    "solve, 1, 6e915fa09be6f386268a0b3e448445452a0e92af085c5a687af4b3c1b2ce9615",
+    "statistics, 0, 5cccd3014b559f41992986c9f3db27bad4da75cc3096e786d74cac35cb8bfeed"
   })
   void runsOfEarlierVersionsKeepTheirSeal(String bundle, int masks, String seal) throws Exception {
     try (BundleEvidence evidence = BundleEvidence.open(BUNDLES.resolve(bundle))) {
@@ -40,7 +43,7 @@ class ReleasedBundleTest {
 
   @Test
   void reportsAChangedUpdateInOneSentence() throws Exception {
-    try (BundleEvidence evidence = BundleEvidence.open(BUNDLES.resolve("open"))) {
+    try (BundleEvidence evidence = BundleEvidence.open(BUNDLES.resolve("fedavg-open"))) {
       MemoryEvidence log =
           new MemoryEvidence(evidence, evidence.find(Optional.empty()).orElseThrow());
       LogRecord update = log.first(Topic.UPDATES, UpdateShard.class, u -> u.getRound() == 2);
