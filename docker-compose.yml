@@ -279,7 +279,7 @@ services:
     ports: ["127.0.0.1:${COPPICE_PROMETHEUS_PORT:-9090}:9090"]
     volumes:
       - ./deploy/docker/observe/prometheus.yml:/etc/prometheus/prometheus.yml:ro
-      - ./deploy/docker/observe/alerts.yml:/etc/prometheus/alerts.yml:ro
+      - ./deploy/charts/coppice/files/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
     mem_limit: 512m
     cpus: 1

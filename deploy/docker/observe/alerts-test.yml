@@ -1,5 +1,5 @@
 # promtool test rules deploy/docker/observe/alerts-test.yml
-rule_files: [alerts.yml]
+rule_files: [../../charts/coppice/files/alerts.yml]
 evaluation_interval: 15s
 
 tests:

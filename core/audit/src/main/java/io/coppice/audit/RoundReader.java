@@ -28,8 +28,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads a run round by round and trusts the log, for explanations and comparisons. {@link
- * RunVerifier} trusts nothing. A record that cannot be decoded counts as missing.
+ * Reads a run round by round and trusts the log, for explanations. {@link RunVerifier} trusts
+ * nothing. A record that cannot be decoded counts as missing.
  */
 public final class RoundReader implements AutoCloseable {
 

@@ -153,16 +153,6 @@ class DemoLogTest {
         .isEqualTo("Digest of the bundle: " + manifest.get("digest").textValue());
     assertThat(manifest.get("log").textValue()).isEqualTo("the log in " + directory);
 
-    CommandRun same = audit("diff", run, run, "--bundle", bundle, "--with-dir", directory);
-    assertThat(same.err()).isEmpty();
-    assertThat(same.out())
-        .contains("Equal rounds, bit for bit: 2.")
-        .contains("RUN1: the run is finished.");
-    assertThat(same.exitCode()).isZero();
-    CommandRun asJson =
-        audit("diff", run, run, "--bundle", bundle, "--with-bundle", bundle, "--json");
-    assertThat(JSON.readTree(asJson.out()).get("equalRounds").intValue()).isEqualTo(2);
-
     CommandRun verified = audit("verify", "--bundle", bundle);
     assertThat(verified.err()).isEmpty();
     assertThat(verified.out())
@@ -228,14 +218,7 @@ class DemoLogTest {
         audit("export", "--bundle", full, "--out", temporary.resolve("new")),
         "--bundle: " + full + " is not an evidence bundle: it has no manifest.json.");
     refused(
-        audit("diff", run, run, "--dir", directory),
-        "RUN1 and RUN2 are both " + run + "; name two different runs, or another log for RUN2.");
-    refused(
-        audit("diff", run, run, "--bundle", bundle, "--with-dir", full),
-        "--with-dir " + full + " has no log of a demo or a comparison.");
-    refused(
-        audit("diff", run, run, "--bundle", bundle, "--with-bundle", full),
-        "--with-bundle: " + full + " is not an evidence bundle: it has no manifest.json.");
+        audit("verify", "--dir", full), "--dir " + full + " has no log of a demo or a comparison.");
     refused(
         audit("export", "--bundle", full, "--dir", directory, "--out", full),
         "[--dir=DIR] and [[--bootstrap=HOST:PORT] [--command-config=FILE] [--registry=URL] [--topic-prefix=TEXT]] and [--bundle=DIR] are mutually exclusive");

@@ -10,7 +10,6 @@ import picocli.CommandLine.Command;
       AuditVerifyCommand.class,
       AuditExplainCommand.class,
       AuditAgentsCommand.class,
-      AuditDiffCommand.class,
       AuditExportCommand.class
     })
 public final class AuditCommand {}

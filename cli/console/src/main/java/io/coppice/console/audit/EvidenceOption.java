@@ -95,34 +95,19 @@ final class EvidenceOption {
    */
   Open open() throws InterruptedException {
     if (bundle != null) {
-      return openBundle("--bundle", bundle.dir);
+      return openBundle(bundle.dir);
     }
     if (directory != null) {
-      return openDirectory("--dir", directory.dir);
+      return openLog(LogOption.open("--dir", directory.dir, 0), "the log in " + directory.dir);
     }
     return openLog(new OpenLog(cluster.open(), () -> {}), "the log at " + cluster.brokers());
   }
 
-  /**
-   * Opens the log of a demo's directory.
-   *
-   * @throws UserError if there is none
-   */
-  static Open openDirectory(String option, Path directory) {
-    return openLog(LogOption.open(option, directory, 0), "the log in " + directory);
-  }
-
-  /**
-   * Opens a bundle.
-   *
-   * @param option the option that names it
-   * @throws UserError if it is not a bundle
-   */
-  static Open openBundle(String option, Path directory) {
+  private static Open openBundle(Path directory) {
     try {
       return new Open(BundleEvidence.open(directory), "the bundle " + directory, () -> {});
     } catch (BundleFormatException e) {
-      throw UserError.badInput(e, option + ": " + e.getMessage());
+      throw UserError.badInput(e, "--bundle: " + e.getMessage());
     }
   }
 

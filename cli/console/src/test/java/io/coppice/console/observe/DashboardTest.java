@@ -40,7 +40,7 @@ class DashboardTest {
   static void read() throws IOException {
     dashboard =
         new ObjectMapper().readTree(OBSERVE.resolve("grafana/dashboards/coppice.json").toFile());
-    alerts = Files.readString(OBSERVE.resolve("alerts.yml"));
+    alerts = Files.readString(Repository.file("deploy/charts/coppice/files/alerts.yml"));
     known = new HashSet<>(MetricTable.documentedNames());
     known.add("up"); // Prometheus' own
   }

@@ -1,1 +1,0 @@
-../../charts/coppice/files/alerts.yml
