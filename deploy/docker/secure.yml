@@ -45,12 +45,6 @@ services:
       kafka: {condition: service_healthy}
       keys: {condition: service_completed_successfully}
 
-  registry:
-    environment:
-      COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties
-    volumes: ["./deploy/docker/secrets/registry/client.properties:/etc/coppice/client.properties:ro"]
-    depends_on: *users
-
   aggregator:
     depends_on: *users
     environment:

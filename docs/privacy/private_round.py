@@ -263,9 +263,9 @@ def check_bundle(bundle, wanted):
     partners = {partner["name"]: partner["publicKey"] for partner in run["privacy"]["partners"]}
     summands = {c["agentId"]: c["submissionDigest"] for c in closed["contributors"]}
     for agent in summands:
-        until = keys[agent].get("vouchedUntil", 0)
+        until = keys[agent]["vouchedUntil"]
         voucher = digest(
-            "Voucher", text(agent), octets(keys[agent]["publicKey"]), integer(until) if until else b"")
+            "Voucher", text(agent), octets(keys[agent]["publicKey"]), integer(until))
         check(partners[keys[agent]["partner"]], keys[agent]["voucher"], voucher)
     summands.update({u["keeper"]: u["submissionDigest"] for u in closed["unblindings"]})
     submitted = {}

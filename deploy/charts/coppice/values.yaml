@@ -11,7 +11,7 @@ kafka:
   registry: ""            # the URL of your schema registry. Empty: 'coppice registry'
   topicPrefix: coppice.   # two installations on one Kafka need different ones
   # The name of a secret with the key client.properties, for TLS and passwords. With a user per role, give
-  # aggregator, pruningService, registry, relay, page and console their own clientProperties.
+  # aggregator, pruningService, relay, page and console their own clientProperties.
   clientProperties: ""
 
 # The broker of the chart. It has no replicas, no TLS and no passwords.

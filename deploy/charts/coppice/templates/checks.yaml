@@ -10,7 +10,7 @@
     {{- fail (printf "kafka.topicPrefix is '%s'; it must be 1 to 64 letters, digits, '.', '_', '-'." .topicPrefix) }}
   {{- end }}
 {{- end }}
-{{- range list "kafka" "aggregator" "pruningService" "registry" "relay" "page" "console" }}
+{{- range list "kafka" "aggregator" "pruningService" "relay" "page" "console" }}
   {{- if and (get $.Values .).clientProperties (not $.Values.kafka.bootstrap) }}
     {{- fail (printf "%s.clientProperties needs kafka.bootstrap: the broker of the chart has no TLS and no passwords." .) }}
   {{- end }}

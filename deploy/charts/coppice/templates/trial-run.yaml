@@ -32,9 +32,8 @@ spec:
       initContainers:
         {{- include "coppice.lists" $part | nindent 8 }}
         {{- if not .Values.kafka.registry }}
-        # The registry answers once Kafka does.
         - name: wait
-          command: [bash, -c, "trap exit TERM; until (: <>/dev/tcp/{{ $name }}-registry/8081) 2>/dev/null; do sleep 1; done"]
+          command: [bash, -c, "trap exit TERM; until (: <>/dev/tcp/{{ $name }}-registry/8081{{ if not .Values.kafka.bootstrap }} <>/dev/tcp/{{ $name }}-broker/9092{{ end }}) 2>/dev/null; do sleep 1; done"]
           {{- include "coppice.container" $part | nindent 10 }}
         {{- end }}
       containers:

@@ -6,8 +6,8 @@ import java.util.TreeMap;
 import org.apache.avro.Schema;
 
 /**
- * Every schema that Coppice has written records with, and the id that these records have in a log
- * without a registry of its own. A changed schema becomes a new line of the file;
+ * Every schema that a supported version has written records with, and the id that these records
+ * have in a log without a registry of its own. A changed schema becomes a new line of the file;
  * ReleasedSchemasTest checks that.
  *
  * <p>Missing ids belonged to development versions, and must not be used again.

@@ -19,8 +19,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** The logs of every version stay readable. */
 class ReleasedSchemasTest {
 
-  private static final int FIRST_ID = 1_000_001;
-
   private final SortedMap<Integer, Schema> released = ReleasedSchemas.byId();
 
   /** Documentation may differ. */
@@ -41,7 +39,7 @@ class ReleasedSchemasTest {
   }
 
   private static int next(SortedMap<Integer, Schema> schemas) {
-    return schemas.isEmpty() ? FIRST_ID : schemas.lastKey() + 1;
+    return schemas.lastKey() + 1;
   }
 
   @ParameterizedTest

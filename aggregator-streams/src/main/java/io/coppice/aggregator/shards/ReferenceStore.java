@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
-import org.apache.avro.Schema;
 import org.apache.avro.message.BinaryMessageDecoder;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.streams.state.KeyValueIterator;
@@ -33,19 +32,8 @@ record ReferenceStore(KeyValueStore<String, byte[]> store) {
   /** Makes rounds, which start at -1, sort as text. */
   private static final int ROUND_SHIFT = 1;
 
-  private static final BinaryMessageDecoder<Reference> DECODER = decoder();
-
-  /** A round may stay open during an upgrade. Earlier versions wrote no field {@code exact}. */
-  private static BinaryMessageDecoder<Reference> decoder() {
-    Schema now = Reference.getClassSchema();
-    List<Schema.Field> earlier =
-        now.getFields().subList(0, now.getField("exact").pos()).stream()
-            .map(field -> new Schema.Field(field, field.schema()))
-            .toList();
-    BinaryMessageDecoder<Reference> decoder = StateCodec.decoder(Reference.class);
-    decoder.addSchema(Schema.createRecord(now.getName(), null, now.getNamespace(), false, earlier));
-    return decoder;
-  }
+  private static final BinaryMessageDecoder<Reference> DECODER =
+      StateCodec.decoder(Reference.class);
 
   void put(Summand summand) {
     store.put(key(summand), StateCodec.encode(Reference.getEncoder(), summand.reference()));

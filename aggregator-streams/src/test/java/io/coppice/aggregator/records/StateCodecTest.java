@@ -14,12 +14,12 @@ import org.junit.jupiter.api.Test;
 class StateCodecTest {
 
   @Test
-  void readsDefinitionsThatEarlierVersionsHaveStored() {
+  void readsDefinitionsInEveryReleasedSchema() {
     List<Schema> versions =
         ReleasedSchemas.byId().values().stream()
             .filter(schema -> schema.getName().equals("TrainingRun"))
             .toList();
-    assertThat(versions).hasSizeGreaterThan(1);
+    assertThat(versions).isNotEmpty();
     TrainingRun run = Definitions.run("run").build();
     SpecificData model = SpecificData.getForClass(TrainingRun.class);
     for (Schema written : versions) {

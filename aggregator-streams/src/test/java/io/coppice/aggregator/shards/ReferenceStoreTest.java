@@ -9,8 +9,9 @@ import org.junit.jupiter.api.Test;
 
 class ReferenceStoreTest {
 
-  /** Written by commit 72e2dd4c. */
-  private static final String EARLIER = "c3015348e387cbd04642026100000202000200000000000000000440";
+  /** Written by commit b26cec5a. */
+  private static final String EARLIER =
+      "c3013677c94766bc6cb502610000020200020000000000000000044000";
 
   @Test
   void roundStaysOpenDuringAnUpgrade() {

@@ -211,7 +211,6 @@ class BadInputTest {
           predict --dir TMP --data TMP/data --predictions TMP/none/p.csv | --predictions TMP/none/p.csv cannot be written: there is no directory TMP/none.
           predict --dir TMP --data TMP/data --predictions TMP/p.csv | --dir TMP has no log of a demo or a comparison.
           predict --model TMP/none.onnx --data TMP/data | --model: There is no file TMP/none.onnx.
-          predict --model TMP/m.cps --data TMP/data | --model: TMP/m.cps is a sparse file of an earlier version; 'coppice model export --out NAME.onnx' writes a new one from the log.
           predict --model ../../core/learning/src/test/resources/onnx/mlp_table.onnx --data TMP/data | --model: ../../core/learning/src/test/resources/onnx/mlp_table.onnx does not say how it was trained; only files from 'coppice model export' can predict.
           predict --model TMP/file --data TMP/data | --model: TMP/file is not an ONNX model, or it is truncated.
           predict --model TMP/file --data TMP/data --round 3 | RUN and --round choose a model in a log, but --model names a file with a single model.

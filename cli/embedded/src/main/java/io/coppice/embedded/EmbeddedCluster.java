@@ -64,7 +64,7 @@ public final class EmbeddedCluster implements AutoCloseable {
     EmbeddedCluster cluster =
         new EmbeddedCluster(EmbeddedBroker.start(directory.resolve("broker"), brokerPort));
     try {
-      cluster.registry = EmbeddedRegistry.start(cluster.broker.bootstrap(), registryPort);
+      cluster.registry = EmbeddedRegistry.start(registryPort);
       cluster.sizing = ensureTopics(cluster.config(), sizing);
       return cluster;
     } catch (RuntimeException e) {
@@ -107,6 +107,7 @@ public final class EmbeddedCluster implements AutoCloseable {
           MemoryRecords.readableRecords(ByteBuffer.wrap(Files.readAllBytes(segment))).firstBatch();
       if (first != null
           && first.isValid()
+          && !first.isControlBatch()
           && ReleasedSchemas.isRetiredRun(first.iterator().next().value())) {
         throw new EmbeddedClusterException(
             "%s is from a development version before commit b26cec5a, whose logs this version"

@@ -10,11 +10,8 @@ import io.coppice.schemas.HttpPort.Answer;
 import io.coppice.schemas.ReleasedSchemas;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.regex.Matcher;
@@ -22,10 +19,6 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
-import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.KafkaConsumer;
-import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
  * Shows Coppice's schemas to the clients of Confluent's schema registry, such as Kafka's own tools.
@@ -51,11 +44,10 @@ public final class EmbeddedRegistry implements AutoCloseable {
   private static final int NO_SCHEMA = 40403;
   private static final int NOT_PERMITTED = 42205;
 
-  private final SortedMap<Integer, Schema> schemas;
+  private final SortedMap<Integer, Schema> schemas = ReleasedSchemas.byId();
   private final HttpPort http;
 
-  private EmbeddedRegistry(SortedMap<Integer, Schema> schemas, String host, int port) {
-    this.schemas = schemas;
+  private EmbeddedRegistry(String host, int port) {
     try {
       http = new HttpPort(host, port, this::answer);
     } catch (IOException e) {
@@ -66,52 +58,21 @@ public final class EmbeddedRegistry implements AutoCloseable {
   /**
    * Starts a registry on 127.0.0.1.
    *
-   * @param bootstrap the Kafka cluster with the log, {@code host:port}
    * @param port port for clients, or 0 for a free one
    * @throws EmbeddedClusterException if the port is taken
    */
-  public static EmbeddedRegistry start(String bootstrap, int port) {
-    return start(Map.of("bootstrap.servers", bootstrap), LoopbackPorts.HOST, port);
+  public static EmbeddedRegistry start(int port) {
+    return start(LoopbackPorts.HOST, port);
   }
 
   /**
-   * Starts a registry for clients on other machines, or for a secured cluster.
+   * Starts a registry for clients on other machines.
    *
-   * @param client settings of Kafka clients that reach the cluster
    * @param host address to serve on; 0.0.0.0 for all
    */
-  public static EmbeddedRegistry start(Map<String, Object> client, String host, int port) {
+  public static EmbeddedRegistry start(String host, int port) {
     LoopbackPorts.requireValid(port);
-    SortedMap<Integer, Schema> schemas = ReleasedSchemas.byId();
-    addEarlier(client, schemas);
-    return new EmbeddedRegistry(schemas, host, port);
-  }
-
-  /**
-   * Earlier versions gave ids from 1 on, in the order in which schemas came, and kept them in a
-   * topic. The records of such logs still have these ids.
-   */
-  private static void addEarlier(Map<String, Object> client, SortedMap<Integer, Schema> schemas) {
-    TopicPartition topic = new TopicPartition("_schemas", 0);
-    Map<String, Object> settings = new HashMap<>(client);
-    settings.put("enable.auto.commit", false);
-    try (KafkaConsumer<String, String> consumer =
-        new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
-      if (!consumer.listTopics().containsKey(topic.topic())) {
-        return;
-      }
-      consumer.assign(List.of(topic));
-      consumer.seekToBeginning(List.of(topic));
-      long end = consumer.endOffsets(List.of(topic)).get(topic);
-      while (consumer.position(topic) < end) {
-        for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(100))) {
-          JsonNode earlier = JSON.readTree(record.value() == null ? "{}" : record.value());
-          parse(earlier).ifPresent(schema -> schemas.put(earlier.path("id").asInt(), schema));
-        }
-      }
-    } catch (IOException e) {
-      throw new EmbeddedClusterException(e, "The topic _schemas is damaged: " + e.getMessage());
-    }
+    return new EmbeddedRegistry(host, port);
   }
 
   /** Empty if it is none of Avro's. */

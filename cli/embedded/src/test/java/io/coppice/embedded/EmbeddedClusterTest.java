@@ -1,6 +1,7 @@
 package io.coppice.embedded;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.schemas.ClusterConfig;
@@ -11,6 +12,7 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,11 +27,17 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.SimpleRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class EmbeddedClusterTest {
 
@@ -63,6 +71,35 @@ class EmbeddedClusterTest {
                 assertThat(record.timestampType()).isEqualTo(TimestampType.LOG_APPEND_TIME);
               });
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 1_000_025})
+  void refusesALogWithARetiredSchemaAndLeavesItUntouched(int id, @TempDir Path directory)
+      throws IOException {
+    Path segment = writeFirstRun(directory, id);
+    byte[] before = Files.readAllBytes(segment);
+    assertThatThrownBy(() -> EmbeddedCluster.start(directory, 0))
+        .isInstanceOf(EmbeddedClusterException.class)
+        .hasMessageStartingWith(directory + " is from a development version");
+    try (Stream<Path> files = Files.walk(directory)) {
+      assertThat(files.filter(Files::isRegularFile)).containsExactly(segment);
+    }
+    assertThat(segment).hasBinaryContent(before);
+  }
+
+  @Test
+  void acceptsTheOldestSupportedLog(@TempDir Path directory) throws IOException {
+    writeFirstRun(directory, 1_000_027);
+    assertThatCode(() -> EmbeddedCluster.checkVersion(directory)).doesNotThrowAnyException();
+  }
+
+  private static Path writeFirstRun(Path directory, int schemaId) throws IOException {
+    SimpleRecord run = new SimpleRecord(ByteBuffer.allocate(9).putInt(1, schemaId).array());
+    Path partition = Files.createDirectories(directory.resolve("broker/coppice.runs-0"));
+    return Files.write(
+        partition.resolve("00000000000000000000.log"),
+        Utils.toArray(MemoryRecords.withRecords(Compression.NONE, run).buffer()));
   }
 
   @Test

@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.schemas.ConfluentSchemaRegistry;
-import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.ReleasedSchemas;
 import io.coppice.schemas.SchemaRegistry;
-import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -18,68 +16,27 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.apache.avro.Schema;
-import org.apache.kafka.clients.admin.Admin;
-import org.apache.kafka.clients.admin.NewTopic;
-import org.apache.kafka.clients.producer.KafkaProducer;
-import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 class EmbeddedRegistryTest {
 
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final int OLD_ID = 14;
 
-  @TempDir static Path temp;
-  private static EmbeddedBroker broker;
   private static EmbeddedRegistry registry;
 
-  /** The topic holds what the registry of an earlier version has written. */
   @BeforeAll
-  static void start() throws Exception {
-    broker = EmbeddedBroker.start(temp, 0);
-    Map<String, Object> client = Map.of("bootstrap.servers", broker.bootstrap());
-    try (Admin admin = Admin.create(client);
-        KafkaProducer<String, String> producer =
-            new KafkaProducer<>(client, new StringSerializer(), new StringSerializer())) {
-      NewTopic topic = new NewTopic("_schemas", Optional.of(1), Optional.empty());
-      admin.createTopics(List.of(topic)).all().get();
-      String subject = "{\"subject\":\"coppice.internal.ticks-value\",\"version\":1";
-      producer.send(new ProducerRecord<>("_schemas", "{\"keytype\":\"NOOP\",\"magic\":0}", null));
-      producer.send(
-          new ProducerRecord<>(
-              "_schemas",
-              subject.replace("{", "{\"keytype\":\"SCHEMA\",") + ",\"magic\":1}",
-              subject
-                  + ",\"id\":%d,\"schema\":%s,\"deleted\":false}"
-                      .formatted(OLD_ID, JSON.writeValueAsString(Tick.SCHEMA$.toString()))));
-    }
-    registry = EmbeddedRegistry.start(broker.bootstrap(), 0);
+  static void start() {
+    registry = EmbeddedRegistry.start(0);
   }
 
   @AfterAll
   static void stop() {
     registry.close();
-    broker.close();
-  }
-
-  @Test
-  void readsRecordsWithTheIdsOfEarlierVersions() {
-    LogSerdes serdes = new LogSerdes(new ConfluentSchemaRegistry(registry.url(), Map.of()));
-    Tick tick = new Tick("run", 3);
-    byte[] bytes = serdes.ticks.serialize("coppice.internal.ticks", tick);
-    assertThat(ByteBuffer.wrap(bytes).getInt(1)).isGreaterThan(OLD_ID);
-    ByteBuffer.wrap(bytes).putInt(1, OLD_ID);
-    assertThat(serdes.ticks.deserialize("coppice.internal.ticks", bytes)).isEqualTo(tick);
   }
 
   @Test
@@ -116,11 +73,12 @@ class EmbeddedRegistryTest {
   void showsSubjectsAndTheirVersions() throws Exception {
     assertThat(get("/subjects")).hasSize(Topic.values().length);
     String ticks = "/subjects/coppice.internal.ticks-value/versions";
-    assertThat(get(ticks).toString()).startsWith("[1,2");
+    assertThat(get(ticks).toString()).isEqualTo("[1]");
     JsonNode first = get(ticks + "/1");
-    assertThat(first.path("id").asInt()).isEqualTo(OLD_ID);
+    assertThat(first.path("id").asInt()).isEqualTo(1_000_014);
     assertThat(first.path("subject").asText()).isEqualTo("coppice.internal.ticks-value");
-    assertThat(new Schema.Parser().parse(first.path("schema").asText())).isEqualTo(Tick.SCHEMA$);
+    assertThat(new Schema.Parser().parse(first.path("schema").asText()))
+        .isEqualTo(ReleasedSchemas.byId().get(1_000_014));
     int latest = get(ticks + "/latest").path("id").asInt();
     assertThat(ReleasedSchemas.byId().get(latest).getName()).isEqualTo("Tick");
     assertThat(get(ticks + "/99").path("error_code").asInt()).isEqualTo(40402);
@@ -138,7 +96,7 @@ class EmbeddedRegistryTest {
   @Test
   void namesTheTakenPort() throws IOException {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
-      assertThatThrownBy(() -> EmbeddedRegistry.start(broker.bootstrap(), taken.getLocalPort()))
+      assertThatThrownBy(() -> EmbeddedRegistry.start(taken.getLocalPort()))
           .isInstanceOf(EmbeddedClusterException.class)
           .hasMessageContaining("Port " + taken.getLocalPort() + " of 127.0.0.1 cannot be opened");
     }

@@ -32,7 +32,7 @@ class SerdeOverRegistryTest {
   @BeforeAll
   static void start() {
     broker = EmbeddedBroker.start(temp, 0);
-    registry = EmbeddedRegistry.start(broker.bootstrap(), 0);
+    registry = EmbeddedRegistry.start(0);
     config = new ClusterConfig(broker.bootstrap(), registry.url());
   }
 

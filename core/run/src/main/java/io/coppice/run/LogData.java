@@ -30,7 +30,7 @@ public final class LogData {
     DataSpec numbered = DataSpec.numbered(network.getClasses());
     DataSpec spec = run.getData() == null ? numbered : read(run.getData(), numbered);
     return spec.means().isEmpty() && spec.columns().isEmpty()
-        ? spec.scaledBy(earlierScaling(network, spec.areNumbered()))
+        ? spec.scaledBy(PixelScaling.none(network.getInputShape().getFirst()))
         : spec;
   }
 
@@ -59,20 +59,6 @@ public final class LogData {
         Optional.of(images).filter(format -> !format.equals(ImageFormat.USUAL)),
         Optional.ofNullable(data.getTargetMean())
             .map(mean -> new Target(mean, data.getTargetDeviation(), data.getTargetUnit())));
-  }
-
-  /**
-   * How runs of earlier versions scale images. Their definitions leave it out, and only CIFAR-10
-   * and FEMNIST were scaled.
-   */
-  private static PixelScaling earlierScaling(Architecture network, boolean isNumbered) {
-    List<Integer> input = network.getInputShape();
-    if (isNumbered && network.getClasses() == 10 && input.equals(List.of(3, 32, 32))) {
-      return PixelScaling.CIFAR10;
-    }
-    return isNumbered && network.getClasses() == 62 && input.equals(List.of(1, 28, 28))
-        ? PixelScaling.FEMNIST
-        : PixelScaling.none(input.getFirst());
   }
 
   /** A column of a definition. */

@@ -76,8 +76,6 @@ class RunDefinitionTest {
             .setCreatedAt(Instant.EPOCH)
             .build();
     assertThat(RunDefinition.of(own, 0).dataSpec().scaling()).isEqualTo(PixelScaling.none(3));
-    own.setData(null); // as earlier versions defined runs on CIFAR-10
-    assertThat(RunDefinition.of(own, 0).dataSpec().scaling()).isEqualTo(PixelScaling.CIFAR10);
   }
 
   @Test

@@ -91,19 +91,19 @@ public final class TrustedKeysFile {
    */
   public static TrustedKey parse(String where, String content) {
     String[] words = content.split("\\s+");
-    if (words.length != 2 && words.length != 4 && words.length != 5) {
+    if (words.length != 2 && words.length != 5) {
       throw new KeyFileException(
           "%sA line must have an agent id and its public key, not %d words.", where, words.length);
     }
     try {
       LogKeys.checkName("Agent id", words[0]);
-      boolean vouched = words.length >= 4;
+      boolean vouched = words.length == 5;
       return new TrustedKey(
           words[0],
           PublicKeys.fromBase64(words[1]),
           vouched ? words[2] : "",
           ByteBuffer.wrap(vouched ? Base64.getDecoder().decode(words[3]) : new byte[0]),
-          words.length == 5 ? Math.toIntExact(LocalDate.parse(words[4]).toEpochDay()) : 0);
+          vouched ? Math.toIntExact(LocalDate.parse(words[4]).toEpochDay()) : 0);
     } catch (DateTimeParseException e) {
       throw new KeyFileException(
           e,

@@ -83,7 +83,7 @@ final class Brokers implements AutoCloseable {
     processes.forEach(JavaProcess::start);
     awaitInStep();
     new TopicCatalogue(ClusterConfig.DEFAULT_TOPIC_PREFIX).ensure(admin, TestCluster.SIZING);
-    registry = EmbeddedRegistry.start(bootstrap(), 0);
+    registry = EmbeddedRegistry.start(0);
     return new ClusterConfig(bootstrap(), registry.url());
   }
 

@@ -90,7 +90,6 @@ class AccessTableTest {
     "relay, AGENTS UPDATES SUBMISSIONS METRICS",
     "operator, RUNS COMMANDS MODELS METRICS",
     "auditor, ''",
-    "registry, ''",
   })
   void rolesWriteOnlyTheirTopics(String role, String topics) {
     assertThat(topicsWith(AclOperation.WRITE, role)).isEqualTo(topics(topics));
@@ -105,7 +104,6 @@ class AccessTableTest {
         + " CHECKPOINTS MODELS",
     "relay, RUNS COMMANDS AGENTS UPDATES SUBMISSIONS ROUNDS AGGREGATES IMPORTANCE MASKS"
         + " CHECKPOINTS MODELS METRICS REJECTS",
-    "registry, ''",
   })
   void rolesReadWhatTheyNeed(String role, String topics) {
     assertThat(topicsWith(AclOperation.READ, role)).isEqualTo(topics(topics));
@@ -126,7 +124,7 @@ class AccessTableTest {
       assertThat(topicsWith(AclOperation.ALTER, role)).as(role).isEmpty();
       assertThat(may(role, AclOperation.ALTER, ResourceType.CLUSTER, "kafka-cluster")).isFalse();
     }
-    for (String role : List.of("agent-00", "pruning", "auditor", "registry")) {
+    for (String role : List.of("agent-00", "pruning", "auditor")) {
       assertThat(topicsWith(AclOperation.CREATE, role)).as(role).isEmpty();
     }
   }
@@ -158,7 +156,6 @@ class AccessTableTest {
     "agent-00, coppice-aggregator, false",
     "pruning, coppice-aggregator, false",
     "aggregator, coppice.pruning-service, false",
-    "registry, coppice-aggregator, false",
   })
   void rolesUseOnlyTheirOwnGroups(String user, String group, boolean allowed) {
     assertThat(may(user, AclOperation.READ, ResourceType.GROUP, group)).isEqualTo(allowed);

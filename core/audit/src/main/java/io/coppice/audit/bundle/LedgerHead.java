@@ -12,7 +12,7 @@ import io.coppice.schemas.RunFinished;
  *
  * @param round the last closed round; one before the run's first if none was closed
  * @param digest digest of that RoundClosed, or the seal from RunFinished: 64 lower-case hexadecimal
- *     digits; empty in logs of older releases without a seal
+ *     digits
  * @param finished whether the run is finished; otherwise more rounds may have followed after the
  *     export
  */

@@ -19,9 +19,6 @@ public record PixelScaling(List<Double> means, List<Double> deviations) {
   public static final PixelScaling IMAGENET =
       new PixelScaling(List.of(0.485, 0.456, 0.406), List.of(0.229, 0.224, 0.225));
 
-  /** Inverts FEMNIST: ink becomes 1 on a background of 0, as in MNIST. */
-  public static final PixelScaling FEMNIST = new PixelScaling(List.of(1.0), List.of(-1.0));
-
   public PixelScaling {
     means = List.copyOf(means);
     deviations = List.copyOf(deviations);

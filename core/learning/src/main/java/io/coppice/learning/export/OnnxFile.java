@@ -136,12 +136,6 @@ public final class OnnxFile {
    * @throws DataFormatException if the file cannot be read, or {@link #write} did not write it
    */
   public static TrainedModel read(Path file) {
-    if (file.toString().endsWith(".cps")) {
-      throw new DataFormatException(
-          "%s is a sparse file of an earlier version; 'coppice model export --out NAME.onnx' writes"
-              + " a new one from the log.",
-          file);
-    }
     OnnxNetwork network = OnnxNetwork.readTrained(file);
     Map<String, String> about = network.metadata();
     Optional<DataSpec> preparation = OnnxNetwork.preparation(file);

@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
-import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.Vocabulary;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.AttributeProto.AttributeType;
@@ -18,10 +17,8 @@ import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
 import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
-import io.coppice.learning.onnx.proto.TensorShapeProto.Dimension;
 import io.coppice.learning.onnx.proto.ValueInfoProto;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -42,11 +39,6 @@ public final class PreparationGraph {
 
   /** Metadata with the {@link DataSpec}, also of a model without its preparation. */
   public static final String METADATA = "coppice.data";
-
-  /** Metadata of earlier versions with the scaling by channel. */
-  private static final String MEANS = "coppice.pixelMeans";
-
-  private static final String DEVIATIONS = "coppice.pixelDeviations";
 
   private static final String PREFIX = "prepare/";
   private static final String FEATURES = "features";
@@ -212,9 +204,7 @@ public final class PreparationGraph {
 
   /** The preparation that a model was exported with. */
   static Optional<DataSpec> data(ModelProto model) {
-    return property(model, METADATA)
-        .map(PreparationGraph::read)
-        .or(() -> property(model, MEANS).map(means -> numbered(model, means)));
+    return property(model, METADATA).map(PreparationGraph::read);
   }
 
   private static DataSpec read(String json) {
@@ -232,24 +222,6 @@ public final class PreparationGraph {
         .filter(entry -> entry.getKey().equals(key))
         .findFirst()
         .map(StringStringEntryProto::getValue);
-  }
-
-  /** Earlier versions wrote only the scaling if the classes were numbers. */
-  private static DataSpec numbered(ModelProto model, String means) {
-    List<Dimension> output =
-        model.getGraph().getOutput(0).getType().getTensorType().getShape().getDimList();
-    try {
-      List<Double> deviations = numbers(property(model, DEVIATIONS).orElse(""));
-      return DataSpec.numbered((int) output.getLast().getDimValue())
-          .scaledBy(new PixelScaling(numbers(means), deviations));
-    } catch (NumberFormatException e) {
-      throw new DataFormatException(
-          e, "The metadata %s and %s must both be lists of numbers.", MEANS, DEVIATIONS);
-    }
-  }
-
-  private static List<Double> numbers(String list) {
-    return Arrays.stream(list.split(",")).map(Double::valueOf).toList();
   }
 
   /** The network alone, for import. Models from elsewhere stay as they are. */

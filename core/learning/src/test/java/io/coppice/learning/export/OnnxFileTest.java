@@ -14,7 +14,6 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
-import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -32,7 +31,6 @@ import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
-import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.training.Predictor;
 import java.io.IOException;
@@ -228,30 +226,11 @@ class OnnxFileTest {
     }
   }
 
-  /** Without the scaling, a run that continues such a model would see other images. */
   @Test
-  void earlierFilesOnlyNameTheScaling() throws Exception {
+  void namesBrokenMetadata() throws Exception {
     Path file = write(TestModels.of(new Architecture("mlp", 3, 32, 32, 10), 3));
     ModelProto.Builder model = ModelProto.parseFrom(Files.readAllBytes(file)).toBuilder();
-    List<StringStringEntryProto> scaling =
-        List.of(
-            StringStringEntryProto.newBuilder()
-                .setKey("coppice.pixelMeans")
-                .setValue("0.4914,0.4822,0.4465")
-                .build(),
-            StringStringEntryProto.newBuilder()
-                .setKey("coppice.pixelDeviations")
-                .setValue("0.2023,0.1994,0.201")
-                .build());
-    Files.write(
-        file, model.clearMetadataProps().addAllMetadataProps(scaling).build().toByteArray());
-    assertThat(OnnxNetwork.preparation(file))
-        .contains(DataSpec.numbered(10).scaledBy(PixelScaling.CIFAR10));
-
-    Files.write(file, model.removeMetadataProps(1).build().toByteArray());
-    assertThatThrownBy(() -> OnnxNetwork.preparation(file))
-        .hasMessageEndingWith("must both be lists of numbers.");
-
+    model.clearMetadataProps();
     model.addMetadataPropsBuilder().setKey("coppice.data").setValue("{");
     Files.write(file, model.build().toByteArray());
     assertThatThrownBy(() -> OnnxNetwork.preparation(file))

@@ -179,7 +179,6 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
    * @param issuer who asks, such as {@code user@host}; may be empty, at most {@value
    *     RunCommands#MAX_ISSUER_CHARS} characters
    * @throws IllegalArgumentException if there is no such run, or a text is too long
-   * @throws IllegalStateException if an older version created the topics, without one for commands
    */
   public void command(String runId, RunAction action, String agentId, String reason, String issuer)
       throws InterruptedException {

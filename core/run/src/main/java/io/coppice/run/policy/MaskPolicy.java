@@ -1,6 +1,5 @@
 package io.coppice.run.policy;
 
-import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.illegal;
 
 import io.coppice.learning.model.Mask;
@@ -11,7 +10,6 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
 import java.util.List;
 import java.util.ServiceLoader;
-import java.util.Set;
 
 /**
  * Changes the mask during a run (docs/policies.md shows how to add a policy). Implementations are
@@ -89,10 +87,6 @@ public interface MaskPolicy {
    * @throws IllegalArgumentException if there is none; the message lists all
    */
   static MaskPolicy named(String name) {
-    checkArgument(
-        !Policies.REMOVED.contains(name),
-        "Policy %s was removed; only the version that made a run with it can verify or continue it.",
-        name);
     return all().stream()
         .filter(policy -> policy.name().equals(name))
         .findFirst()
@@ -103,15 +97,13 @@ public interface MaskPolicy {
                     name, String.join(", ", all().stream().map(MaskPolicy::name).toList())));
   }
 
-  /** The registered policies, loaded once, and those of earlier versions. */
+  /** The registered policies, loaded once. */
   final class Policies {
     private static final List<MaskPolicy> ALL =
         ServiceLoader.load(MaskPolicy.class, MaskPolicy.class.getClassLoader()).stream()
             .map(ServiceLoader.Provider::get)
             .sorted(Comparator.comparing(MaskPolicy::name))
             .toList();
-
-    private static final Set<String> REMOVED = Set.of("fedrts", "fedtiny");
 
     private Policies() {}
   }

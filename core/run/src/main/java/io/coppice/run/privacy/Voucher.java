@@ -86,16 +86,14 @@ public final class Voucher {
     LocalDate until = LocalDate.ofEpochDay(agent.getVouchedUntil());
     return unless(
         !until.isBefore(today),
-        "%s %s: partner %s must make a new one ('coppice keys show --line').",
+        "%s held until %s: partner %s must make a new one ('coppice keys show --line').",
         subject,
-        agent.getVouchedUntil() == 0 ? "has no last day" : "held until " + until,
+        until,
         agent.getPartner());
   }
 
   private static ByteBuffer content(TrustedKey agent) {
-    return agent.getVouchedUntil() == 0
-        ? ContentDigest.ofValues("Voucher", agent.getAgentId(), agent.getPublicKey())
-        : ContentDigest.ofValues(
-            "Voucher", agent.getAgentId(), agent.getPublicKey(), agent.getVouchedUntil());
+    return ContentDigest.ofValues(
+        "Voucher", agent.getAgentId(), agent.getPublicKey(), agent.getVouchedUntil());
   }
 }

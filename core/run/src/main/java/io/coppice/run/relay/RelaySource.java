@@ -33,9 +33,6 @@ final class RelaySource implements RecordSource {
   private final RelayTransport relay;
   private final Optional<String> runId;
 
-  /** Older relays have no index. They send whole records, also those of other runs. */
-  private volatile boolean hasIndex = true;
-
   private volatile boolean isReceiving;
 
   /** What the open request asks for. */
@@ -73,18 +70,15 @@ final class RelaySource implements RecordSource {
     Map<Place, Map<String, Long>> byKey = new HashMap<>();
     Map<Place, Long> next = new HashMap<>(starts);
     while (places.stream().anyMatch(place -> next.get(place) < ends.get(place))) {
-      Optional<Wire.Index> index = index(next, 1);
-      if (index.isEmpty()) {
-        return starts;
-      }
-      for (LogReader.Entry entry : index.get().fetched().entries()) {
+      Fetched index = index(next, 1).fetched();
+      for (LogReader.Entry entry : index.entries()) {
         if (entry.offset() < ends.get(Place.of(entry))) {
           byKey
               .computeIfAbsent(Place.of(entry), _ -> new HashMap<>())
               .put(entry.key(), entry.offset());
         }
       }
-      next.putAll(index.get().fetched().next());
+      next.putAll(index.next());
     }
     byKey.forEach((place, offsets) -> ends.put(place, Collections.min(offsets.values())));
     return ends;
@@ -126,7 +120,7 @@ final class RelaySource implements RecordSource {
     long start = System.nanoTime();
     CountDownLatch calm = relay.calm();
     try {
-      Wire.Index index = index(from, wait).orElseGet(() -> ask("records", from, wait));
+      Wire.Index index = index(from, wait);
       isReceiving = !index.named().isEmpty();
       boolean isIdle = index.fetched().lag() == 0 && index.fetched().next().equals(from);
       // Only these readers stay while no run is open.
@@ -142,22 +136,9 @@ final class RelaySource implements RecordSource {
     }
   }
 
-  private Optional<Wire.Index> index(Map<Place, Long> from, int wait) {
-    try {
-      return hasIndex ? Optional.of(ask("index", from, wait)) : Optional.empty();
-    } catch (RelayException e) {
-      if (e.status() != 404) {
-        throw e;
-      }
-      hasIndex = false;
-      return Optional.empty();
-    }
-  }
-
-  private Wire.Index ask(String route, Map<Place, Long> from, int wait) {
+  private Wire.Index index(Map<Place, Long> from, int wait) {
     String run = runId.map(id -> "&run=" + id).orElse("");
-    Request request =
-        Request.get("/v1/" + route + "?from=" + Wire.text(from) + "&wait=" + wait + run);
+    Request request = Request.get("/v1/index?from=" + Wire.text(from) + "&wait=" + wait + run);
     var answer =
         relay.client().download(request.waiting(Duration.ofSeconds(wait)), _ -> isReceiving = true);
     return Wire.index(answer.body(), answer.isWhole(), from);

@@ -120,7 +120,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
         seen = new String(client.ask(request, Duration.ZERO), UTF_8);
       }
     } catch (RelayException | IllegalArgumentException e) {
-      seen = "nothing"; // the relay is older, or away: everybody asks for themselves
+      seen = "nothing"; // the relay is away: everybody asks for themselves
     } finally {
       news.incrementAndGet();
       calm.countDown();
@@ -138,13 +138,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   /** Tells the operator of which runs this partner has seen more than the log has. */
   public void tellLost(Collection<String> runIds) {
-    try {
-      client.ask(new Request("PUT", "/v1/lost", String.join("\n", runIds).getBytes(UTF_8)));
-    } catch (RelayException e) {
-      if (e.status() != 404) { // a backup may bring back an older relay
-        throw e;
-      }
-    }
+    client.ask(new Request("PUT", "/v1/lost", String.join("\n", runIds).getBytes(UTF_8)));
   }
 
   int partitions(Topic topic) {

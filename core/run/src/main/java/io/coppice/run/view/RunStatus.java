@@ -1,6 +1,5 @@
 package io.coppice.run.view;
 
-import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
@@ -8,7 +7,6 @@ import io.coppice.schemas.Privacy;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -97,15 +95,6 @@ public record RunStatus(
       run.missingAgents().forEach(agent -> missing.put(agent, "has not joined"));
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
-      // They misread such a run, so the reasons that they give are wrong.
-      newFeature(run.run())
-          .ifPresent(
-              feature ->
-                  run.troubledOldAgents()
-                      .forEach(
-                          agent ->
-                              missing.put(
-                                  agent, "must upgrade: its Coppice is too old for " + feature)));
       // A partner's agent and keeper often have the same reason.
       for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
         if (run.run().partnersOf(List.of(agent)).stream()
@@ -124,27 +113,6 @@ public record RunStatus(
                               EventText.by(event.getIssuer(), event.getReason()))));
     }
     return missing;
-  }
-
-  /** What versions before 0.1.0 do not know. */
-  private static Optional<String> newFeature(RunDefinition run) {
-    if (run.hasDifferentialPrivacy()) {
-      return Optional.of("privacy.epsilon");
-    }
-    if (run.continuesFrom().isPresent()) {
-      return Optional.of("a run that continues another");
-    }
-    return Optional.of(run.definition().getArchitecture().getNetwork())
-        .filter("tabular"::equals)
-        .map(name -> "the network " + name)
-        .or(
-            () ->
-                Optional.of("runs without '--set training.long-sums=take'")
-                    .filter(_ -> run.skipsLongSums()))
-        .or(
-            () ->
-                Optional.of("runs without '--set encoding.bits=0'")
-                    .filter(_ -> run.definition().getEncoding().getBits() > 0));
   }
 
   private static String next(RunView run) {

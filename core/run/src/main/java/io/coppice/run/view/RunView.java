@@ -459,15 +459,7 @@ public final class RunView implements AutoCloseable {
 
   /** Whether an agent has neither joined nor said anything. */
   boolean hasSilentAgents() {
-    return missingAgents().stream()
-        .anyMatch(agent -> !versions.containsKey(agent) && !troubledOldAgents().contains(agent));
-  }
-
-  /** Agents that have refused or failed, and are so old that they do not say their version. */
-  List<String> troubledOldAgents() {
-    return Stream.concat(absent().stream().map(AgentAbsent::getAgentId), troubles.keySet().stream())
-        .filter(agent -> !versions.containsKey(agent))
-        .toList();
+    return missingAgents().stream().anyMatch(agent -> !versions.containsKey(agent));
   }
 
   /** Whether the operator has moved the run's evidence out of the log. */

@@ -46,10 +46,6 @@ class MaskPolicyTest {
             "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
         .hasMessageStartingWith("There is no pruning policy 'magic'; choose from iterative, ");
-    assertThatThrownBy(() -> MaskPolicy.named("fedtiny"))
-        .hasMessage(
-            "Policy fedtiny was removed; only the version that made a run with it can verify or"
-                + " continue it.");
   }
 
   @Test

@@ -24,18 +24,18 @@ import org.junit.jupiter.api.io.TempDir;
 class RelayClientTest {
 
   @Test
-  void olderRelaySendsWholeRecords(@TempDir Path directory) throws Exception {
+  void readersAskForThemselvesIfNewsFail(@TempDir Path directory) throws Exception {
     Place place = new Place(Topic.MASKS, 0);
-    var entry = new LogReader.Entry(Topic.MASKS, 0, 0, 0, "a", new byte[5000]);
+    var entry = new LogReader.Entry(Topic.MASKS, 0, 0, 0, "a", new byte[5]);
     var sent = new RecordSource.Fetched(List.of(entry), Map.of(place, 1L), 0);
     HttpServer relay = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-    for (String route : List.of("challenge", "login", "records")) {
+    for (String route : List.of("challenge", "login", "index")) {
       relay.createContext(
           "/v1/" + route,
           exchange -> {
             exchange.sendResponseHeaders(200, 0);
-            if (route.equals("records")) {
-              Wire.write(sent, false, exchange.getResponseBody());
+            if (route.equals("index")) {
+              Wire.write(sent, true, exchange.getResponseBody());
             }
             exchange.close();
           });

@@ -31,7 +31,6 @@ import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
-import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
@@ -40,7 +39,6 @@ import io.coppice.schemas.Signatures;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
@@ -78,24 +76,6 @@ class RunViewTest {
         .isEqualTo("a " + reason);
     ledger(view, state, new AgentAccepted("a", key, 100, 100L, Instant.EPOCH));
     assertThat(RunStatus.of(view).missing()).isEmpty();
-  }
-
-  @Test
-  void saysWhoMustUpgrade() {
-    KeyPair keys = Signatures.newKeyPair();
-    TrustedKey agent = Definitions.trusted("a", Signatures.encode(keys.getPublic()));
-    Privacy noise = new Privacy(List.of(), List.of(), 3, 1.0, 8.0);
-    RunDefinition run =
-        RunDefinition.of(
-            Definitions.run("run").setTrustedKeys(List.of(agent)).setPrivacy(noise).build(), 42);
-    RunView view = new RunView(serdes, run, null, List::of);
-    assertThat(RunStatus.of(view).missing()).containsExactly(entry("a", "has not joined"));
-    stayAway(view, run, keys);
-    assertThat(RunStatus.of(view).missing())
-        .containsExactly(entry("a", "must upgrade: its Coppice is too old for privacy.epsilon"));
-    take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new AgentPresent("a", "1.0")));
-    stayAway(view, run, keys);
-    assertThat(RunStatus.of(view).missing().get("a")).contains("its data do not fit");
   }
 
   @Test
