@@ -7,6 +7,7 @@ import io.coppice.aggregator.rounds.RoundCoordinator;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Architecture;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
@@ -24,6 +25,7 @@ import io.coppice.schemas.RecordMutator;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
@@ -32,6 +34,7 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.Submissions;
 import io.micrometer.core.instrument.MockClock;
 import io.micrometer.core.instrument.simple.SimpleConfig;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -43,6 +46,7 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -85,6 +89,12 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   private final TopologyTestDriver driver;
   private final Path directory;
   private final Map<String, KeyPair> keys = new HashMap<>();
+  private final Map<String, TrainingRun> runs = new HashMap<>();
+  private final List<MaskPublished> masks = new ArrayList<>();
+
+  /** What the aggregator has sent to its shards, so that updates can name the round before. */
+  private final List<LedgerEntry> closes = new ArrayList<>();
+
   private long updateOffset;
   private long now = START.toEpochMilli();
 
@@ -122,6 +132,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   }
 
   public void define(TrainingRun run) {
+    runs.putIfAbsent(run.getRunId(), run);
     send(Topic.RUNS, run.getRunId(), serdes.runs, run);
   }
 
@@ -153,6 +164,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   }
 
   public void publish(MaskPublished mask) {
+    masks.add(mask);
     send(Topic.MASKS, mask.getRunId(), serdes.masks, mask);
   }
 
@@ -402,6 +414,24 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
       long weight,
       float[] delta,
       float[] importance) {
-    return new TestUpdate(runId, agent, keys(agent), round, maskVersion, weight, delta, importance);
+    return new TestUpdate(runId, agent, keys(agent), round, maskVersion, weight, delta, importance)
+        .changeSubmission(submission -> submission.setBasis(basis(runId, round, maskVersion)));
+  }
+
+  private Basis basis(String runId, int round, int maskVersion) {
+    closes.addAll(read(Topic.CLOSES, serdes.rounds));
+    MaskPublished mask =
+        masks.reversed().stream()
+            .filter(one -> one.getRunId().equals(runId) && one.getVersion() == maskVersion)
+            .findFirst()
+            .orElseGet(() -> mask(runId, 0, 0, 8));
+    List<RoundClosed> closed =
+        closes.stream()
+            .filter(entry -> entry.getRunId().equals(runId))
+            .map(LedgerEntry::getEvent)
+            .filter(RoundClosed.class::isInstance)
+            .map(RoundClosed.class::cast)
+            .toList();
+    return Submissions.basis(runs.getOrDefault(runId, run(runId)), round, mask, closed);
   }
 }

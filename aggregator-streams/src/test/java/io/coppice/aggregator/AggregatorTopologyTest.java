@@ -429,6 +429,11 @@ class AggregatorTopologyTest {
               .changeSubmission(s -> s.setBasis(other)),
           RejectReason.OTHER_START);
     }
+    assertRejected(
+        driver
+            .update(RUN, "a", 0, 20, values(1, PARAMETERS))
+            .changeSubmission(s -> s.setBasis(null)),
+        RejectReason.MALFORMED);
     TestUpdate right = driver.update(RUN, "a", 0, 20, values(1, PARAMETERS));
     driver.submit(
         right.changeSubmission(s -> s.setBasis(new Basis(own, none, mask, none, 0, none))));

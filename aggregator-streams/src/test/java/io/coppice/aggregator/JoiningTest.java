@@ -270,7 +270,9 @@ class JoiningTest {
     assertThat(driver.rejections())
         .as("agents with a key must sign")
         .containsExactly(RejectReason.BAD_SIGNATURE);
-    driver.submit(new TestUpdate(RUN, "c", null, 0, 0, 20, values(), new float[0]));
+    TestUpdate unsigned = driver.update(RUN, "c", 0, 20, values());
+    unsigned.submission.setSignature(ByteBuffer.allocate(0));
+    driver.submit(unsigned);
     driver.submit(0, "a", "b");
     assertThat(driver.events(RoundClosed.class).getFirst().getContributors()).hasSize(3);
   }

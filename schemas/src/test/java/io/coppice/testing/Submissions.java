@@ -1,5 +1,10 @@
 package io.coppice.testing;
 
+import io.coppice.schemas.Basis;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -8,6 +13,19 @@ import java.util.List;
 public final class Submissions {
 
   private Submissions() {}
+
+  /** The basis of an agent that begins in a round, and names no model. */
+  public static Basis basis(
+      TrainingRun run, int round, MaskPublished mask, List<RoundClosed> closed) {
+    ByteBuffer none = ByteBuffer.allocate(0);
+    ByteBuffer previous =
+        closed.stream()
+            .filter(one -> one.getRound() == round - 1)
+            .map(RoundClosed::getDigest)
+            .findFirst()
+            .orElse(none);
+    return new Basis(ContentDigest.of(run), previous, mask.getDigest(), none, round, none);
+  }
 
   public static UpdateSubmitted of(String run, int round, String agent) {
     return UpdateSubmitted.newBuilder()

@@ -11,6 +11,7 @@ import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.InMemoryRegistry;
@@ -36,6 +37,7 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateRejected;
+import io.coppice.testing.Submissions;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -47,6 +49,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.processor.TaskId;
@@ -68,6 +71,7 @@ class RoundCoordinatorTest {
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
   private MockTask task;
   private RoundCoordinator coordinator;
+  private TrainingRun definition;
   private TestUpdate update;
   private boolean restartAlways;
 
@@ -78,10 +82,10 @@ class RoundCoordinatorTest {
   void openRoundZeroForOneAgent() {
     task = new MockTask(RoundCoordinator.STORE, new TaskId(1, OWN), directory);
     restart();
-    TrainingRun run = AggregatorDriver.run(RUN);
-    run.getParticipation().setExpectedAgents(1);
-    run.getParticipation().setQuorum(1);
-    send(Topic.RUNS, serdes.runs, run);
+    definition = AggregatorDriver.run(RUN);
+    definition.getParticipation().setExpectedAgents(1);
+    definition.getParticipation().setQuorum(1);
+    send(Topic.RUNS, serdes.runs, definition);
     send(Topic.MASKS, serdes.masks, AggregatorDriver.mask(RUN, 0, 0, 8));
     send(
         Topic.AGENTS,
@@ -92,8 +96,16 @@ class RoundCoordinatorTest {
   }
 
   private TestUpdate update(int round) {
+    List<RoundClosed> closed =
+        Stream.concat(written.stream(), ledger().stream())
+            .map(LedgerEntry::getEvent)
+            .filter(RoundClosed.class::isInstance)
+            .map(RoundClosed.class::cast)
+            .toList();
+    Basis basis = Submissions.basis(definition, round, AggregatorDriver.mask(RUN, 0, 0, 8), closed);
     return new TestUpdate(
-        RUN, "a", keys, round, 0, 20, new float[] {1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, new float[0]);
+            RUN, "a", keys, round, 0, 20, new float[] {1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, new float[0])
+        .changeSubmission(submission -> submission.setBasis(basis));
   }
 
   private void restart() {

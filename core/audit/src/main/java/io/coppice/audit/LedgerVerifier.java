@@ -244,7 +244,8 @@ final class LedgerVerifier implements AutoCloseable {
               ? "Round " + opened.getRound() + " was opened while the run was stopped."
               : "Round " + opened.getRound() + " was opened with nobody to ask.");
     }
-    // Any agent that is not excluded may prune initially: older logs have asked them by name.
+    // Any agent that is not excluded may prune initially, because the coordinator skips slow
+    // ones, and their speed is not in the ledger.
     boolean anyOne =
         RunDefinition.isProposal(opened.getRound())
             && opened.getParticipants().size() == 1

@@ -348,9 +348,8 @@ public final class RunVerifier {
             "aggregatesDigest",
             "The digest does not match the previous round's aggregates.");
       }
-      if (deltasDigest != null
-          && closed.getDeltasDigest().hasRemaining()
-          && !closed.getDeltasDigest().equals(deltasDigest)) {
+      if (deltasDigest != null && !closed.getDeltasDigest().equals(deltasDigest)) {
+
         throw Violation.at(
             round.record(),
             "deltasDigest",

@@ -30,7 +30,7 @@ public final class SignedPast {
   /** Adds a counted update. */
   void addUpdate(UpdateSubmitted update, int recomputedFrom) {
     Basis basis = update.getBasis();
-    if (!update.getSignature().hasRemaining() || basis == null) {
+    if (!update.getSignature().hasRemaining()) {
       unsigned++;
       return;
     }

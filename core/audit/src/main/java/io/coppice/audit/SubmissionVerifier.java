@@ -196,16 +196,15 @@ final class SubmissionVerifier implements AutoCloseable {
               + " should have been rejected: "
               + fault.get().detail());
     }
-    checkBasis(round.closed(), submission, admission);
+    if (!unblinds) {
+      checkBasis(round.closed(), submission, admission);
+    }
     return submission;
   }
 
   /** What an agent has signed to have trained from must be what the log shows. */
   private static void checkBasis(RoundClosed closed, Submission submission, Admission admission) {
     Basis basis = submission.value().getBasis();
-    if (basis == null) {
-      return;
-    }
     String agentId = submission.value().getAgentId();
     Optional<Fault> other = admission.start(basis, closed.getPreviousDigest());
     if (other.isPresent()) {
@@ -216,13 +215,10 @@ final class SubmissionVerifier implements AutoCloseable {
           agentId,
           other.get().detail());
     }
-    ByteBuffer deltas = closed.getDeltasDigest(); // empty if an earlier version has closed it
+    ByteBuffer deltas = closed.getDeltasDigest();
     boolean isBlinded =
         submission.value().getBlinding() != null; // that has the digest of the model
-    if (!isBlinded
-        && deltas.hasRemaining()
-        && basis.getDeltas().hasRemaining()
-        && !basis.getDeltas().equals(deltas)) {
+    if (!isBlinded && basis.getDeltas().hasRemaining() && !basis.getDeltas().equals(deltas)) {
       throw Violation.at(
           submission.record(),
           "basis.deltas",

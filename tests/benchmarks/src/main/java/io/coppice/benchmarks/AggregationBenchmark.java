@@ -13,11 +13,13 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
@@ -83,7 +85,7 @@ public class AggregationBenchmark {
   private LogReader reader;
 
   private int round = -1;
-  private int openRound = -1;
+  private Basis basis;
   private int aggregates;
 
   @Setup
@@ -95,6 +97,7 @@ public class AggregationBenchmark {
     serdes = log.serdes();
     aggregator = startAggregator(log, cluster.sizing(), directory, threads);
     run = define(log, agents, "model.network=" + network, "rounds=10000", "encoding=float32");
+    basis = basis(run);
     reader = new LogReader(config);
     reader.followFromStart(Topic.ROUNDS);
     reader.followFromStart(Topic.AGGREGATES);
@@ -158,25 +161,27 @@ public class AggregationBenchmark {
   @Setup(Level.Iteration)
   public void write() {
     round++;
-    while (openRound < round) {
+    while (basis.getFirstRound() < round) {
       poll();
     }
     aggregates = 0;
     float[] delta = run.initialParameters();
     writer.begin();
     for (int agent = 0; agent < agents; agent++) {
-      update(run, round, "agent-" + agent, delta, keys).send(writer, serdes);
+      update(run, basis, "agent-" + agent, delta, keys).send(writer, serdes);
     }
     writer.flush();
   }
 
   static UpdateRecords update(
-      RunDefinition run, int round, String agent, float[] delta, KeyPair key) {
+      RunDefinition run, Basis basis, String agent, float[] delta, KeyPair key) {
     Encoding encoding = LogTensors.encoding(run.definition().getEncoding().getDelta());
+    UpdateSubmitted submission = submission(run, basis.getFirstRound(), agent);
+    submission.setBasis(basis);
     return UpdateRecords.of(
         run,
         new UpdateShape(run.shards(), delta.length, 0),
-        submission(run, round, agent),
+        submission,
         (kind, shard, from, count) -> encoding.encode(delta, from, count),
         Optional.of(key.getPrivate()));
   }
@@ -196,20 +201,27 @@ public class AggregationBenchmark {
   private void poll() {
     for (LogReader.Entry entry : reader.poll(Duration.ofMillis(20))) {
       aggregates += entry.topic() == Topic.AGGREGATES ? 1 : 0;
-      openRound = Math.max(openRound, opened(entry, serdes));
+      follow(basis, entry, serdes);
     }
   }
 
-  /** The round that an entry opens, or -1. A rejected update ends the benchmark. */
-  static int opened(LogReader.Entry entry, LogSerdes serdes) {
-    Object event =
-        entry.topic() == Topic.ROUNDS
-            ? serdes.rounds.deserialize("", entry.value()).getEvent()
-            : null;
-    if (event instanceof UpdateRejected rejected) {
-      throw new IllegalStateException(rejected.getDetail());
+  /** The basis of updates before any round is open. */
+  static Basis basis(RunDefinition run) {
+    ByteBuffer none = ByteBuffer.allocate(0);
+    return new Basis(
+        ContentDigest.of(run.definition()), none, fullMask(run).getDigest(), none, -1, none);
+  }
+
+  /** Moves a basis to the round that is open after an entry. A rejection ends the benchmark. */
+  static void follow(Basis basis, LogReader.Entry entry, LogSerdes serdes) {
+    if (entry.topic() == Topic.ROUNDS) {
+      switch (serdes.rounds.deserialize("", entry.value()).getEvent()) {
+        case UpdateRejected rejected -> throw new IllegalStateException(rejected.getDetail());
+        case RoundClosed closed -> basis.setClosed(closed.getDigest());
+        case RoundOpened opened -> basis.setFirstRound(opened.getRound());
+        default -> {}
+      }
     }
-    return event instanceof RoundOpened opened ? opened.getRound() : -1;
   }
 
   @TearDown

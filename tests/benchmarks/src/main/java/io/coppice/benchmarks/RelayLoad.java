@@ -12,6 +12,7 @@ import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayClient;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Signatures;
@@ -165,10 +166,11 @@ public final class RelayLoad {
         threads.add(Thread.ofPlatform().daemon().start(() -> takePart(run, id, way, joining)));
       }
       reader.followFromStart(Topic.ROUNDS);
-      awaitRound(reader, log.serdes(), rounds);
+      Basis basis = AggregationBenchmark.basis(run);
+      awaitRound(reader, log.serdes(), basis, rounds);
       long begin = System.nanoTime();
       List<Duration> before = measured.stream().map(RelayLoad::cpuTime).toList();
-      awaitRound(reader, log.serdes(), 2 * rounds);
+      awaitRound(reader, log.serdes(), basis, 2 * rounds);
       double seconds = (System.nanoTime() - begin) / 1e9 / rounds;
       for (int p = 0; p < measured.size(); p++) {
         Duration used = cpuTime(measured.get(p)).minus(before.get(p));
@@ -241,6 +243,7 @@ public final class RelayLoad {
 
   private void takePart(RunDefinition run, String id, ClusterConfig way, Semaphore joining) {
     float[] delta = run.initialParameters();
+    Basis basis = AggregationBenchmark.basis(run);
     LogSerdes serdes = Log.of(way).serdes();
     try (LogReader reader = new LogReader(way);
         TransactionalWriter writer = new TransactionalWriter(way, id, run.id())) {
@@ -252,9 +255,9 @@ public final class RelayLoad {
       writer.commit();
       joining.release();
       for (int round = 0; round < run.definition().getRounds(); round++) {
-        awaitRound(reader, serdes, round);
+        awaitRound(reader, serdes, basis, round);
         writer.beginUpdate(round, () -> false);
-        AggregationBenchmark.update(run, round, id, delta, key).send(writer, serdes);
+        AggregationBenchmark.update(run, basis, id, delta, key).send(writer, serdes);
         writer.commit();
       }
     } catch (RuntimeException e) {
@@ -265,10 +268,12 @@ public final class RelayLoad {
     }
   }
 
-  private void awaitRound(LogReader reader, LogSerdes serdes, int round) {
+  private void awaitRound(LogReader reader, LogSerdes serdes, Basis basis, int round) {
     while (failure == null) {
-      if (reader.poll(Duration.ofMillis(200)).stream()
-          .anyMatch(entry -> AggregationBenchmark.opened(entry, serdes) == round)) {
+      reader
+          .poll(Duration.ofMillis(200))
+          .forEach(entry -> AggregationBenchmark.follow(basis, entry, serdes));
+      if (basis.getFirstRound() >= round) {
         return;
       }
     }

@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.audit.RunDiff;
+import io.coppice.audit.RoundReader;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleEvidence;
@@ -33,6 +33,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.apache.avro.file.DataFileReader;
 import org.apache.avro.generic.GenericDatumReader;
 import org.apache.avro.generic.GenericRecord;
@@ -190,9 +191,9 @@ class BundleTest {
     RunLog again = train(TestRuns.tiny("again", ROUNDS, BOTH).build());
     export(log, again.run(), "again");
     try (BundleEvidence bundle = BundleEvidence.open(directory.resolve("again"))) {
-      String end = "the run is finished";
-      assertThat(RunDiff.compare(log, original.run(), bundle, again.run(), round -> {}))
-          .isEqualTo(new RunDiff.Result(ROUNDS, null, null, end, end));
+      assertThat(rounds(bundle, again.run()))
+          .hasSize(ROUNDS)
+          .isEqualTo(rounds(log, original.run()));
     }
   }
 
@@ -207,11 +208,31 @@ class BundleTest {
     try (BundleEvidence forged = BundleEvidence.open(directory.resolve("forged"))) {
       assertThat(verify(forged, original.run()).violation().orElseThrow().topic())
           .isEqualTo(Topic.AGGREGATES);
-      assertThat(
-              RunDiff.compare(log, original.run(), forged, original.run(), round -> {})
-                  .difference())
-          .isEqualTo(new RunDiff.Difference(2, "aggregates", 3));
+      List<?> genuine = rounds(log, original.run());
+      List<?> changed = rounds(forged, original.run());
+      assertThat(IntStream.range(0, ROUNDS).filter(r -> !changed.get(r).equals(genuine.get(r))))
+          .containsExactly(2);
     }
+  }
+
+  /** The mask, contributors and aggregates of each round, without the run's id. */
+  private static List<List<?>> rounds(EvidenceSource source, RunDefinition run) {
+    List<List<?>> rounds = new ArrayList<>();
+    try (RoundReader reader = new RoundReader(source, run)) {
+      for (var next = reader.next(); next.isPresent(); next = reader.next()) {
+        RoundReader.Round round = next.get();
+        rounds.add(
+            List.of(
+                round.mask().getLayers(),
+                round.closed().getContributors().stream()
+                    .map(one -> List.of(one.getAgentId(), one.getWeight()))
+                    .toList(),
+                round.deltas().stream().map(AggregateShard::getValues).toList(),
+                round.uploads().stream().map(AggregateShard::getValues).toList()));
+      }
+      assertThat(reader.end()).contains("the run is finished");
+    }
+    return rounds;
   }
 
   private static Verification verify(EvidenceSource source, RunDefinition run)

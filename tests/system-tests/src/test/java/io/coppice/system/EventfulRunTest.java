@@ -181,7 +181,7 @@ class EventfulRunTest {
     MaskPublished mask = log.masks().get(open.getMaskVersion());
     attempts++;
     return new HandmadeUpdate(
-        run, RoundOpened.newBuilder(open).setRound(round).build(), mask, agent, attempts);
+        log, RoundOpened.newBuilder(open).setRound(round).build(), mask, agent, attempts);
   }
 
   private void expect(RejectReason reason, HandmadeUpdate update) throws InterruptedException {

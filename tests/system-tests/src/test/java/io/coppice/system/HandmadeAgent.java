@@ -43,7 +43,7 @@ final class HandmadeAgent implements AutoCloseable {
             .filter(m -> m.getVersion() == open.getMaskVersion())
             .findFirst()
             .orElseThrow();
-    return new HandmadeUpdate(run, open, mask, id, sent++);
+    return new HandmadeUpdate(log, open, mask, id, sent++);
   }
 
   HandmadeUpdate sign(HandmadeUpdate update) {

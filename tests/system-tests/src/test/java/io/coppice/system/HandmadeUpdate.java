@@ -15,6 +15,7 @@ import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.util.ArrayList;
@@ -34,9 +35,9 @@ public final class HandmadeUpdate {
    * @param mask the mask of the round
    * @param trainLoss distinguishes this update from others
    */
-  public HandmadeUpdate(
-      RunDefinition run, RoundOpened round, MaskPublished mask, String agentId, double trainLoss) {
-    this.run = run;
+  HandmadeUpdate(
+      RunLog log, RoundOpened round, MaskPublished mask, String agentId, double trainLoss) {
+    this.run = log.run();
     this.submissionKey = run.id();
     this.runOfShardKeys = run.id();
     int uploaded = round.getImportance() ? run.layout().size() : 0;
@@ -53,6 +54,7 @@ public final class HandmadeUpdate {
             .setTrainSeconds(0)
             .setPayloadBytes(0)
             .setShards(List.of())
+            .setBasis(Submissions.basis(run.definition(), round.getRound(), mask, log.closed()))
             .setSignature(ByteBuffer.allocate(0))
             .build();
     UpdateShard.Builder shard =

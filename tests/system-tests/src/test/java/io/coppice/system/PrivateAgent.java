@@ -16,6 +16,7 @@ import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
 import java.util.HashMap;
@@ -123,6 +124,7 @@ final class PrivateAgent implements AutoCloseable {
             .setTrainSeconds(0)
             .setPayloadBytes(0)
             .setShards(List.of())
+            .setBasis(Submissions.basis(run.definition(), round, mask, log.closed()))
             .setBlinding(new Blinding(start, blinder.encapsulations()))
             .setSignature(ByteBuffer.allocate(0))
             .build();

@@ -3,13 +3,16 @@ package io.coppice.system;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentJoined;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.system.RunLog.At;
+import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -73,10 +76,13 @@ final class Resubmission implements AutoCloseable {
     Map<ByteBuffer, ByteBuffer> digests = new HashMap<>();
     List<UpdateSubmitted> submissions =
         original.submissions().stream().filter(s -> s.getRound() == round).toList();
+    RunLog log = ring.log(copy);
+    MaskPublished mask = log.masks().get(submissions.getFirst().getMaskVersion());
+    Basis basis = Submissions.basis(copy.definition(), round, mask, log.closed());
     writer.begin();
     for (UpdateSubmitted submission : submissions) {
       UpdateSubmitted copied =
-          UpdateSubmitted.newBuilder(submission).setRunId(copy.id()).setBasis(null).build();
+          UpdateSubmitted.newBuilder(submission).setRunId(copy.id()).setBasis(basis).build();
       copied.setSignature(Signatures.sign(copied, ring.keys(copied.getAgentId()).getPrivate()));
       digests.put(ContentDigest.of(submission), ContentDigest.of(copied));
       writer.sendByRun(Topic.SUBMISSIONS, ring.serdes().submissions, copy.id(), copied);

@@ -96,6 +96,23 @@ class RewrittenPastTest {
     assertThat(verified.head()).isNotEqualTo(original.verify().head());
   }
 
+  /** An empty digest would switch off the comparison with what the agents have signed. */
+  @Test
+  void findsAnEmptyDigestOfTheDeltas() throws Exception {
+    MemoryEvidence log = original.copy();
+    log.change(
+        closed(log, 1),
+        LedgerEntry.class,
+        entry -> {
+          RoundClosed closed = (RoundClosed) entry.getEvent();
+          closed.setDeltasDigest(NONE);
+          closed.setDigest(ContentDigest.of(run.id(), closed));
+          return entry;
+        });
+    assertThat(log.verify().violation().orElseThrow().place())
+        .isEqualTo(closed(log, 1).position() + ", field deltasDigest");
+  }
+
   @Test
   void findsAnotherLearningRate() throws Exception {
     MemoryEvidence log = original.copy();

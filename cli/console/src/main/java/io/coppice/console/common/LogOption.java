@@ -43,7 +43,7 @@ public final class LogOption {
      */
     public OpenLog open() throws InterruptedException {
       return directory != null
-          ? LogOption.open("--dir", directory.dir, 0)
+          ? LogOption.open(directory.dir, 0)
           : new OpenLog(cluster.open(), () -> {});
     }
   }
@@ -53,14 +53,13 @@ public final class LogOption {
   /**
    * Starts the broker and the registry of a demo's directory.
    *
-   * @param option the option that names the directory
    * @param port of the broker; 0 for a free one
    * @throws UserError if the directory has no log
    * @throws EmbeddedClusterException if another process uses it
    */
-  public static OpenLog open(String option, Path dir, int port) {
+  public static OpenLog open(Path dir, int port) {
     if (!Files.isDirectory(dir.resolve("broker"))) {
-      throw UserError.badInput(option + " " + dir + " has no log of a demo or a comparison.");
+      throw UserError.badInput("--dir " + dir + " has no log of a demo or a comparison.");
     }
     EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
     return new OpenLog(Log.of(embedded.config()), embedded);

@@ -20,7 +20,7 @@ public final class ServeCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     try (StopSignal stop = new StopSignal();
-        OpenLog log = LogOption.open("--dir", directory.dir, port)) {
+        OpenLog log = LogOption.open(directory.dir, port)) {
       out.printf(
           "Kafka at %s, schema registry at %s%n",
           log.log().cluster().bootstrapServers(), log.log().cluster().registryUrl());

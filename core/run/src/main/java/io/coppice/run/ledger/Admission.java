@@ -63,7 +63,7 @@ public final class Admission {
     }
     return weight(submission, maxWeight)
         .or(() -> blinding(submission))
-        .or(() -> basis(submission.getBasis()))
+        .or(() -> basis(submission))
         .or(() -> shards(submission.getShards()))
         .or(() -> proposedMask(submission.getProposedMask()))
         .or(() -> probe(submission));
@@ -135,11 +135,17 @@ public final class Admission {
             run.keepers().size());
   }
 
-  private Optional<Fault> basis(Basis basis) {
+  /** Agents must sign what they trained from. Keepers sign the list of contributors instead. */
+  private Optional<Fault> basis(UpdateSubmitted submission) {
+    Basis basis = submission.getBasis();
+    if (basis == null) {
+      return run.keepers().contains(submission.getAgentId())
+          ? Optional.empty()
+          : fault(RejectReason.MALFORMED, "The update does not say what it was trained from.");
+    }
     boolean isComplete =
-        basis == null
-            || (basis.getFirstRound() <= round
-                && basis.getDeltas().hasRemaining() == (basis.getFirstRound() < round));
+        basis.getFirstRound() <= round
+            && basis.getDeltas().hasRemaining() == (basis.getFirstRound() < round);
     return isComplete
         ? Optional.empty()
         : fault(
