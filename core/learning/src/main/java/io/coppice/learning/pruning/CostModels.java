@@ -3,7 +3,6 @@ package io.coppice.learning.pruning;
 import static io.coppice.learning.Preconditions.checkArgument;
 import static io.coppice.learning.Preconditions.illegal;
 
-import io.coppice.learning.data.JsonObject;
 import io.coppice.learning.model.ParameterLayout;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -193,25 +192,34 @@ public final class CostModels {
         .toArray();
   }
 
+  private record CostFile(
+      double fixedSeconds,
+      double communicationSecondsPerWeight,
+      double[] computationSecondsPerWeight) {
+    CostFile {
+      JsonFile.checkNonNegative("fixed_seconds", fixedSeconds);
+      JsonFile.checkNonNegative("communication_seconds_per_weight", communicationSecondsPerWeight);
+      JsonFile.checkNonNegative("computation_seconds_per_weight", computationSecondsPerWeight);
+    }
+  }
+
   private static CostModel fromFile(String name, int layers) {
-    JsonObject json;
+    Path file;
     try {
-      json = JsonObject.read(Path.of(name.substring("file:".length())));
+      file = Path.of(name.substring("file:".length()));
     } catch (InvalidPathException e) {
       throw new IllegalArgumentException("The cost model '" + name + "' must name a file.", e);
     }
-    double[] computation = json.nonNegatives("computation_seconds_per_weight");
+    CostFile json = JsonFile.read(file, CostFile.class);
+    double[] computation = json.computationSecondsPerWeight();
     checkArgument(
         computation.length == layers,
         "%s: computation_seconds_per_weight has %d entries, but the model has %d prunable"
             + " layers.",
-        json.where(),
+        file,
         computation.length,
         layers);
     return new CostModel(
-        name,
-        json.nonNegative("fixed_seconds"),
-        json.nonNegative("communication_seconds_per_weight"),
-        computation);
+        name, json.fixedSeconds(), json.communicationSecondsPerWeight(), computation);
   }
 }

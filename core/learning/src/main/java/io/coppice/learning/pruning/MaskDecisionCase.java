@@ -1,9 +1,12 @@
 package io.coppice.learning.pruning;
 
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.JsonObject;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
@@ -11,9 +14,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.Base64;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.OptionalDouble;
@@ -52,125 +54,134 @@ public record MaskDecisionCase(
     double decrease,
     OptionalDouble maxDensity) {
 
+  private record CaseFile(
+      List<Layer> layers,
+      @JsonSetter(nulls = Nulls.SET) String name,
+      double timeConstant,
+      double commCoefficient,
+      double[] compCoefficients,
+      double decPct,
+      @JsonSetter(nulls = Nulls.SET) Double maxDensity) {
+    CaseFile {
+      JsonFile.checkNonNegative("time_constant", timeConstant);
+      JsonFile.checkNonNegative("comm_coefficient", commCoefficient);
+      JsonFile.checkNonNegative("comp_coefficients", compCoefficients);
+      long prunable = layers.stream().filter(Layer::prunable).count();
+      checkArgument(
+          compCoefficients.length == prunable,
+          "comp_coefficients has %d entries, but %d layers are prunable.",
+          compCoefficients.length,
+          prunable);
+      checkArgument(
+          decPct >= 0 && decPct < 1, "dec_pct must be at least 0 and below 1, not %s.", decPct);
+      checkArgument(
+          maxDensity == null || (maxDensity >= 0 && maxDensity <= 1),
+          "max_density must be at least 0 and at most 1, not %s.",
+          maxDensity);
+    }
+  }
+
+  private record Layer(
+      String name,
+      boolean prunable,
+      List<Integer> weightShape,
+      byte[] sqgradWeightF32,
+      @JsonSetter(nulls = Nulls.SET) byte[] sqgradBiasF32,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) byte[] weightF32,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) byte[] maskU8) {
+    Layer {
+      checkArgument(
+          !weightShape.isEmpty() && Collections.min(weightShape) >= 1,
+          "layer %s: weight_shape is %s; it must have lengths of at least 1.",
+          name,
+          weightShape);
+      double size = weightShape.stream().mapToDouble(x -> x).reduce(1, (a, b) -> a * b);
+      checkLength(name, "sqgrad_weight_f32", sqgradWeightF32, size * Float.BYTES);
+      if (sqgradBiasF32 != null) {
+        checkLength(name, "sqgrad_bias_f32", sqgradBiasF32, weightShape.getFirst() * Float.BYTES);
+      }
+      if (prunable) {
+        checkLength(name, "weight_f32", weightF32, size * Float.BYTES);
+        checkLength(name, "mask_u8", maskU8, size);
+      }
+      for (byte bit : maskU8) {
+        checkArgument(bit == 0 || bit == 1, "layer %s: mask_u8 has %d, not 0 or 1.", name, bit);
+      }
+    }
+
+    private static void checkLength(String layer, String field, byte[] bytes, double needed) {
+      checkArgument(
+          bytes.length == needed,
+          "layer %s: %s has %d bytes, but the layer's shape needs %.0f.",
+          layer,
+          field,
+          bytes.length,
+          needed);
+    }
+  }
+
   /**
    * Reads a case from a file.
    *
    * @throws DataFormatException if the file is not such a case
    */
   public static MaskDecisionCase read(Path file) {
-    return of(JsonObject.read(file));
-  }
-
-  static MaskDecisionCase of(JsonObject json) {
-    List<JsonObject> layers = json.objects("layers");
-    ParameterLayout layout = layout(layers);
-    double[] computation = json.nonNegatives("comp_coefficients");
-    if (computation.length != layout.prunable().size()) {
-      throw new DataFormatException(
-          "%s: comp_coefficients has %d entries, but %d layers are prunable.",
-          json.where(), computation.length, layout.prunable().size());
-    }
+    CaseFile json = JsonFile.read(file, CaseFile.class);
+    ParameterLayout layout = layout(json.layers());
     float[] parameters = new float[layout.size()];
     float[] importance = new float[layout.size()];
     List<BitSet> active = new ArrayList<>();
     int next = 0;
-    for (JsonObject layer : layers) {
+    for (Layer layer : json.layers()) {
       ParameterTensor weight = layout.tensors().get(next++);
-      floats(layer, "sqgrad_weight_f32", weight, importance);
+      floats(layer.sqgradWeightF32(), weight, importance);
       if (weight.prunable()) {
-        floats(layer, "weight_f32", weight, parameters);
-        active.add(bits(layer, "mask_u8", weight.size()));
+        floats(layer.weightF32(), weight, parameters);
+        active.add(bits(layer.maskU8()));
       }
-      if (layer.has("sqgrad_bias_f32")) {
-        floats(layer, "sqgrad_bias_f32", layout.tensors().get(next++), importance);
+      if (layer.sqgradBiasF32() != null) {
+        floats(layer.sqgradBiasF32(), layout.tensors().get(next++), importance);
       }
     }
-    String name = json.has("name") ? json.text("name") : json.where();
+    String name = json.name() == null ? file.toString() : json.name();
     return new MaskDecisionCase(
         name,
         Mask.of(layout, active),
         parameters,
         importance,
-        new CostModel(
-            name,
-            json.nonNegative("time_constant"),
-            json.nonNegative("comm_coefficient"),
-            computation),
-        fraction(json, "dec_pct", false),
-        json.has("max_density")
-            ? OptionalDouble.of(fraction(json, "max_density", true))
-            : OptionalDouble.empty());
+        new CostModel(name, json.timeConstant(), json.commCoefficient(), json.compCoefficients()),
+        json.decPct(),
+        json.maxDensity() == null ? OptionalDouble.empty() : OptionalDouble.of(json.maxDensity()));
   }
 
-  private static double fraction(JsonObject json, String field, boolean oneAllowed) {
-    double value = json.nonNegative(field);
-    if (value > 1 || (value == 1 && !oneAllowed)) {
-      throw new DataFormatException(
-          "%s: %s must be at least 0 and %s 1, not %s.",
-          json.where(), field, oneAllowed ? "at most" : "below", value);
-    }
-    return value;
-  }
-
-  private static ParameterLayout layout(List<JsonObject> layers) {
+  private static ParameterLayout layout(List<Layer> layers) {
     ParameterLayout.Builder layout = ParameterLayout.builder();
-    for (JsonObject layer : layers) {
-      String name = layer.text("name");
-      List<Integer> shape = Arrays.stream(layer.integers("weight_shape", 1)).boxed().toList();
-      try {
-        if (layer.flag("prunable")) {
-          layout.weight(name, shape);
-        } else {
-          layout.unprunableWeight(name, shape);
-        }
-        if (layer.has("sqgrad_bias_f32")) {
-          layout.bias(name, shape.isEmpty() ? 1 : shape.getFirst());
-        }
-      } catch (ArithmeticException e) {
-        throw new DataFormatException(
-            e, layer.where() + ": a model may have at most 2147483647 parameters.");
+    for (Layer layer : layers) {
+      if (layer.prunable()) {
+        layout.weight(layer.name(), layer.weightShape());
+      } else {
+        layout.unprunableWeight(layer.name(), layer.weightShape());
+      }
+      if (layer.sqgradBiasF32() != null) {
+        layout.bias(layer.name(), layer.weightShape().getFirst());
       }
     }
     return layout.build();
   }
 
-  private static void floats(
-      JsonObject layer, String field, ParameterTensor tensor, float[] target) {
-    byte[] bytes = bytes(layer, field, tensor.size() * (long) Float.BYTES);
+  private static void floats(byte[] bytes, ParameterTensor tensor, float[] target) {
     ByteBuffer.wrap(bytes)
         .order(ByteOrder.LITTLE_ENDIAN)
         .asFloatBuffer()
         .get(target, tensor.offset(), tensor.size());
   }
 
-  private static BitSet bits(JsonObject layer, String field, int size) {
-    byte[] bytes = bytes(layer, field, size);
-    BitSet bits = new BitSet(size);
-    for (int i = 0; i < size; i++) {
-      if (bytes[i] != 0 && bytes[i] != 1) {
-        throw new DataFormatException(
-            "%s: byte %d of %s is %d, but must be 0 or 1.",
-            layer.where(), i, field, bytes[i] & 0xff);
-      }
+  private static BitSet bits(byte[] bytes) {
+    BitSet bits = new BitSet(bytes.length);
+    for (int i = 0; i < bytes.length; i++) {
       bits.set(i, bytes[i] == 1);
     }
     return bits;
-  }
-
-  private static byte[] bytes(JsonObject layer, String field, long length) {
-    String text = layer.text(field);
-    byte[] bytes;
-    try {
-      bytes = Base64.getDecoder().decode(text);
-    } catch (IllegalArgumentException e) {
-      throw new DataFormatException(e, layer.where() + ": " + field + " is not base64.");
-    }
-    if (bytes.length != length) {
-      throw new DataFormatException(
-          "%s: %s has %d bytes, but the layer's shape needs %d.",
-          layer.where(), field, bytes.length, length);
-    }
-    return bytes;
   }
 
   /**

@@ -83,7 +83,7 @@ class CostModelsTest {
     Files.writeString(file, "{\"computation_seconds_per_weight\": [1]}");
     assertThatThrownBy(() -> CostModels.named("file:" + file, layout(1), new int[] {1}, 5))
         .isInstanceOf(DataFormatException.class)
-        .hasMessage(file + ": the field fixed_seconds is missing; it must be a number.");
+        .hasMessage(file + ": fixed_seconds is missing, or has the wrong type.");
   }
 
   @Test

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.within;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.coppice.learning.data.JsonObject;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
@@ -13,6 +12,7 @@ import io.coppice.learning.model.ParameterTensor.Role;
 import io.coppice.learning.random.SplitMix64;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -44,10 +44,8 @@ class GoldenMaskDecisionTest {
       })
   void maskMatchesTheAuthorsCode(String name) throws Exception {
     JsonNode expected = resource(name).get("expected");
-    MaskDecisionCase decisionCase;
-    try (InputStream in = open(name)) {
-      decisionCase = MaskDecisionCase.of(JsonObject.read(in, name));
-    }
+    MaskDecisionCase decisionCase =
+        MaskDecisionCase.read(Path.of("src/test/resources/mask-decision-cases", name + ".json"));
     MaskDecision.Result result = decisionCase.decide();
     JsonNode json = JSON.readTree(decisionCase.toJson(result));
 

@@ -4,9 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.JsonObject;
-import java.io.ByteArrayInputStream;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,12 +35,14 @@ class MaskDecisionCaseTest {
       }
       """;
 
+  @TempDir private Path directory;
+
   @Test
-  void decidesAndWritesACase() {
+  void decidesAndWritesACase() throws IOException {
     MaskDecisionCase decisionCase = read(VALID);
     assertThat(decisionCase.parameters()).containsExactly(1, 2);
     assertThat(decisionCase.mask().bits(0).get(1)).isFalse();
-    assertThat(decisionCase.toJson(decisionCase.decide()))
+    assertThat(decisionCase.toJson(decisionCase.decide()).replace(directory + "/", ""))
         .isEqualToIgnoringWhitespace(
             """
             {
@@ -60,44 +61,45 @@ class MaskDecisionCaseTest {
 
   @Test
   void readsLargeNetworks() {
-    String weights = "AACAPw==".repeat(3_000_000);
+    String weights = "AACAPwAA".repeat(3_000_000);
     assertThatThrownBy(() -> read(VALID.replace("\"AACAPwAAAEA=\"", '"' + weights + '"')))
         .isInstanceOf(DataFormatException.class)
-        .hasMessageNotContaining("maximum");
+        .hasMessageContaining("has 18000000 bytes");
   }
 
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
       value = {
-        "\"time_constant\": 1.0,|''|case.json: the field time_constant is missing; it must be a number.",
-        "\"time_constant\": 1.0|\"time_constant\": -1|case.json: time_constant must be a number of at least 0, not -1.",
-        "0.5,|\"a lot\",|case.json: the field comm_coefficient must be a number.",
-        "[0.5]|[-0.5]|case.json: comp_coefficients[0] must be a number of at least 0, not -0.5.",
+        "\"time_constant\": 1.0,|''|case.json: time_constant is missing, or has the wrong type.",
+        "\"time_constant\": 1.0|\"time_constant\": -1|case.json: time_constant must be at least 0, not -1.0.",
+        "0.5,|\"a lot\",|case.json: comm_coefficient is missing, or has the wrong type.",
+        "[0.5]|[-0.5]|case.json: comp_coefficients must be at least 0, not -0.5.",
         "[0.5]|[0.5, 0.5]|case.json: comp_coefficients has 2 entries, but 1 layers are prunable.",
         "0.3|1|case.json: dec_pct must be at least 0 and below 1, not 1.0.",
-        "0.3|-0.1|case.json: dec_pct must be a number of at least 0, not -0.1.",
+        "0.3|-0.1|case.json: dec_pct must be at least 0 and below 1, not -0.1.",
         "\"max_density\": null|\"max_density\": 2|case.json: max_density must be at least 0 and at most 1, not 2.0.",
-        "[1, 2]|[1, 3]|case.json: layers[0]: sqgrad_weight_f32 has 8 bytes, but the layer's shape needs 12.",
-        "[1, 2]|[1, 0]|case.json: layers[0]: weight_shape[1] must be a whole number of at least 1, not 0.",
-        "[1, 2]|[100000, 100000]|case.json: layers[0]: a model may have at most 2147483647 parameters.",
-        "\"weight_f32\": \"AAC|\"weight_f32\": \"?AC|case.json: layers[0]: weight_f32 is not base64.",
-        "AQA=|AQI=|case.json: layers[0]: byte 1 of mask_u8 is 2, but must be 0 or 1.",
-        "\"mask_u8\": \"AQA=\"|\"mask\": 1|case.json: layers[0]: the field mask_u8 is missing; it must be text.",
-        "\"prunable\": true|\"prunable\": 1|case.json: layers[0]: the field prunable must be true or false."
+        "[1, 2]|[1, 3]|case.json: layer w: sqgrad_weight_f32 has 8 bytes, but the layer's shape needs 12.",
+        "[1, 2]|[1, 0]|case.json: layer w: weight_shape is [1, 0]; it must have lengths of at least 1.",
+        "[1, 2]|[100000, 100000]|case.json: layer w: sqgrad_weight_f32 has 8 bytes, but the layer's shape needs 40000000000.",
+        "\"weight_f32\": \"AAC|\"weight_f32\": \"?AC|case.json: layers[0].weight_f32 is missing, or has the wrong type.",
+        "AQA=|AQI=|case.json: layer w: mask_u8 has 2, not 0 or 1.",
+        "\"mask_u8\": \"AQA=\"|\"mask\": 1|case.json: layer w: mask_u8 has 0 bytes, but the layer's shape needs 2.",
+        "\"prunable\": true|\"prunable\": 1|case.json: layers[0].prunable is missing, or has the wrong type."
       })
   void reportsErrorsInOneSentence(String valid, String wrong, String message) {
     assertThat(VALID).contains(valid);
     assertThatThrownBy(() -> read(VALID.replace(valid, wrong)))
         .isInstanceOf(DataFormatException.class)
-        .hasMessage(message);
+        .hasMessage(directory + "/" + message);
   }
 
   @Test
-  void namesFilesThatAreNotCases(@TempDir Path directory) {
-    assertThatThrownBy(() -> read("[1, 2]")).hasMessage("case.json must be a JSON object.");
+  void namesFilesThatAreNotCases() {
+    assertThatThrownBy(() -> read("[1, 2]"))
+        .hasMessage(directory + "/case.json must be a JSON object.");
     assertThatThrownBy(() -> read("{\n\"layers\": [")).hasMessageContaining("is not JSON");
-    assertThatThrownBy(() -> read("")).hasMessage("case.json must be a JSON object.");
+    assertThatThrownBy(() -> read("")).hasMessage(directory + "/case.json must be a JSON object.");
     Path missing = directory.resolve("missing.json");
     assertThatThrownBy(() -> MaskDecisionCase.read(missing))
         .hasMessage("There is no file " + missing + ".");
@@ -105,9 +107,7 @@ class MaskDecisionCaseTest {
         .isInstanceOf(DataFormatException.class);
   }
 
-  private static MaskDecisionCase read(String json) {
-    return MaskDecisionCase.of(
-        JsonObject.read(
-            new ByteArrayInputStream(json.getBytes(StandardCharsets.UTF_8)), "case.json"));
+  private MaskDecisionCase read(String json) throws IOException {
+    return MaskDecisionCase.read(Files.writeString(directory.resolve("case.json"), json));
   }
 }
