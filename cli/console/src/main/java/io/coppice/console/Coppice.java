@@ -26,17 +26,21 @@ import io.coppice.run.user.NearMiss;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Help;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
 
@@ -88,11 +92,15 @@ public final class Coppice implements Callable<Integer> {
    */
   static CommandLine newCommandLine(String... args) {
     CommandLine commandLine = new CommandLine(new Coppice());
-    for (Class<?> command : commands()) {
+    for (Class<?> command : roles().stream().flatMap(role -> role.commands().stream()).toList()) {
       String name = command.getAnnotation(Command.class).name();
       boolean isCalled = List.of(args).contains(name);
       commandLine.addSubcommand(name, new CommandLine(isCalled ? command : CommandSpec.create()));
     }
+    commandLine.getHelpSectionMap().remove(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING);
+    commandLine
+        .getHelpSectionMap()
+        .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, Coppice::commandsByRole);
     commandLine.setCaseInsensitiveEnumValuesAllowed(true);
     commandLine.setUsageHelpAutoWidth(true);
     commandLine.setParameterExceptionHandler(Coppice::refuse);
@@ -133,35 +141,58 @@ public final class Coppice implements Callable<Integer> {
     }
   }
 
+  /** The commands that people in one role use. */
+  private record Role(String heading, List<Class<?>> commands) {}
+
   /** All commands, in the order of the help. */
-  private static List<Class<?>> commands() {
+  private static List<Role> roles() {
     return List.of(
-        DemoCommand.class,
-        HostCommand.class,
-        InviteCommand.class,
-        JoinCommand.class,
-        RunCommand.class,
-        CompareCommand.class,
-        DataCommand.class,
-        PoliciesCommand.class,
-        StatisticsCommand.class,
-        ResultCommand.class,
-        PredictCommand.class,
-        ModelCommand.class,
-        PruneCommand.class,
-        PageCommand.class,
-        TailCommand.class,
-        AuditCommand.class,
-        KeysCommand.class,
-        AclsCommand.class,
-        ServeCommand.class,
-        BrokerCommand.class,
-        RegistryCommand.class,
-        AggregatorProgram.class,
-        PruningProgram.class,
-        AgentProgram.class,
-        KeeperProgram.class,
-        RelayProgram.class);
+        new Role(
+            "Try it on one machine",
+            List.of(
+                DemoCommand.class,
+                CompareCommand.class,
+                DataCommand.class,
+                PoliciesCommand.class,
+                ServeCommand.class,
+                PruneCommand.class)),
+        new Role(
+            "Take part as a partner, and use the models",
+            List.of(
+                JoinCommand.class, ResultCommand.class, PredictCommand.class, ModelCommand.class)),
+        new Role(
+            "Operate a coalition",
+            List.of(
+                HostCommand.class, InviteCommand.class, RunCommand.class, StatisticsCommand.class)),
+        new Role(
+            "Watch and audit", List.of(PageCommand.class, TailCommand.class, AuditCommand.class)),
+        new Role(
+            "Deploy separate services",
+            List.of(
+                AggregatorProgram.class,
+                PruningProgram.class,
+                AgentProgram.class,
+                KeeperProgram.class,
+                RelayProgram.class,
+                BrokerCommand.class,
+                RegistryCommand.class,
+                KeysCommand.class,
+                AclsCommand.class)));
+  }
+
+  private static String commandsByRole(Help help) {
+    StringBuilder text = new StringBuilder();
+    for (Role role : roles()) {
+      Map<String, Help> shown = new LinkedHashMap<>();
+      for (Class<?> type : role.commands()) {
+        Command command = type.getAnnotation(Command.class);
+        if (!command.hidden()) {
+          shown.put(command.name(), help.subcommands().get(command.name()));
+        }
+      }
+      text.append(help.createHeading("%n%s:%n", role.heading())).append(help.commandList(shown));
+    }
+    return text.toString();
   }
 
   private static int refuse(CommandLine.ParameterException failure, String[] args) {

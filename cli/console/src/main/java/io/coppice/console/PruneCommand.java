@@ -8,7 +8,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** {@code coppice prune}: decides one mask from a file. */
-@Command(name = "prune", mixinStandardHelpOptions = true)
+@Command(name = "prune", hidden = true, mixinStandardHelpOptions = true)
 final class PruneCommand extends Subcommand {
 
   @Parameters(index = "0", paramLabel = "CASE.json")

@@ -44,9 +44,13 @@ class CoppiceTest {
   }
 
   @Test
-  void helpNamesAllCommands() {
-    assertThat(CommandRun.of("--help").out())
-        .contains("demo", "predict", "model", "prune", "serve", "tail", "audit", "keys");
+  void helpGroupsAllCommandsByRoleAndHidesPrune() {
+    String help = CommandRun.of("--help").out();
+    assertThat(help)
+        .containsSubsequence("Try it", "  demo ", "as a partner", "  join ", "Operate", "  host ");
+    assertThat(Coppice.newCommandLine().getSubcommands().keySet())
+        .filteredOn(name -> !help.contains("\n  " + name + " "))
+        .containsExactly("prune");
   }
 
   @Test
