@@ -24,6 +24,7 @@
   </developers>
 
   <modules>
+    <module>core/registry-client</module>
     <module>schemas</module>
     <module>core/learning</module>
     <module>core/run</module>
@@ -74,7 +75,6 @@
     <micronaut.platform.version>4.10.17</micronaut.platform.version>
     <nd4j.version>1.0.0-M2.1</nd4j.version>
     <netty.version>4.2.21.Final</netty.version>
-    <!-- Confluent's registry client is not on Maven Central, but Flink ships it under another package. -->
     <flink.version>2.3.0</flink.version>
     <onnxruntime.version>1.29.0</onnxruntime.version>
     <picocli.version>4.7.7</picocli.version>
@@ -101,6 +101,11 @@
   <dependencyManagement>
     <dependencies>
       <!-- Ours -->
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-registry-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <dependency>
         <groupId>io.coppice</groupId>
         <artifactId>coppice-schemas</artifactId>

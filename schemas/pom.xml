@@ -22,9 +22,8 @@
       <artifactId>avro</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.apache.flink</groupId>
-      <artifactId>flink-sql-avro-confluent-registry</artifactId>
-      <scope>provided</scope>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-registry-client</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -39,26 +38,6 @@
 
   <build>
     <plugins>
-      <!-- Puts Confluent's registry client into our jar. Flink's jar also has old versions of zstd, Snappy and others,
-           which would hide ours. -->
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>registry-client</id>
-            <phase>process-resources</phase>
-            <goals>
-              <goal>unpack-dependencies</goal>
-            </goals>
-            <configuration>
-              <includeArtifactIds>flink-sql-avro-confluent-registry</includeArtifactIds>
-              <includes>org/apache/flink/avro/**,com/google/common/**,META-INF/services/*.confluent.*,META-INF/NOTICE</includes>
-              <outputDirectory>${project.build.outputDirectory}</outputDirectory>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
       <!-- Random and mutated records for the tests of all modules. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

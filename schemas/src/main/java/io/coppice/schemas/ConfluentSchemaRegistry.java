@@ -1,21 +1,21 @@
 package io.coppice.schemas;
 
+import io.coppice.shaded.confluent.kafka.schemaregistry.avro.AvroSchema;
+import io.coppice.shaded.confluent.kafka.schemaregistry.client.CachedSchemaRegistryClient;
+import io.coppice.shaded.confluent.kafka.schemaregistry.client.SchemaRegistryClient;
+import io.coppice.shaded.confluent.kafka.schemaregistry.client.rest.exceptions.RestClientException;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.avro.Schema;
-import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.avro.AvroSchema;
-import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.client.CachedSchemaRegistryClient;
-import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.client.SchemaRegistryClient;
-import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.client.rest.exceptions.RestClientException;
 
 /**
  * The registry over HTTP, with Confluent's client. That client brings several URLs, basic auth, TLS
  * and caching; all are set by Confluent's own keys, such as {@code basic.auth.user.info}.
  *
- * <p>The client is a relocated copy with a relocated Avro. Only this class uses it, and schemas
- * pass as strings.
+ * <p>The client is a relocated copy. Only this class uses it, because the partners' archive lacks
+ * it.
  */
 public final class ConfluentSchemaRegistry implements SchemaRegistry {
 

@@ -1,6 +1,7 @@
 package io.coppice.schemas;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import com.sun.net.httpserver.HttpServer;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** An answer of 404 may come from a registry, or from a server or path without one. */
@@ -22,6 +24,7 @@ class ConfluentSchemaRegistryTest {
   private HttpServer server;
   private String url;
   private volatile String body;
+  private volatile String authorization;
 
   @BeforeEach
   void start() throws IOException {
@@ -30,6 +33,7 @@ class ConfluentSchemaRegistryTest {
         "/",
         exchange -> {
           exchange.getRequestBody().readAllBytes();
+          authorization = exchange.getRequestHeaders().getFirst("Authorization");
           byte[] bytes = body.getBytes(UTF_8);
           exchange.sendResponseHeaders(404, bytes.length);
           exchange.getResponseBody().write(bytes);
@@ -73,6 +77,17 @@ class ConfluentSchemaRegistryTest {
     assertThatExceptionOfType(RegistryException.class)
         .isThrownBy(() -> registry().idOf("runs-value", TrainingRun.getClassSchema()))
         .withMessage(sentence);
+  }
+
+  /** The client finds its ways to log in as services, whose names the build relocates. */
+  @ParameterizedTest
+  @CsvSource({"basic, USER_INFO, user.info, Basic YTpi", "bearer, STATIC_TOKEN, token, Bearer a:b"})
+  void sendsCredentials(String kind, String source, String key, String header) {
+    body = "{\"error_code\": 40401, \"message\": \"Subject not found\"}";
+    var settings = Map.of(kind + ".auth.credentials.source", source, kind + ".auth." + key, "a:b");
+    assertThat(new ConfluentSchemaRegistry(url, settings).find("runs-value", TrainingRun.SCHEMA$))
+        .isEmpty();
+    assertThat(authorization).isEqualTo(header);
   }
 
   private SchemaRegistry registry() {

@@ -69,7 +69,7 @@ final class LogFile {
           .getLogger("io.coppice")
           .setLevel(Level.toLevel(System.getenv("COPPICE_LOG_LEVEL"), Level.INFO));
       // We report errors of the registry ourselves. Its client would add a stack trace.
-      CONTEXT.getLogger("org.apache.flink.avro.registry.confluent.shaded").setLevel(Level.OFF);
+      CONTEXT.getLogger("io.coppice.shaded").setLevel(Level.OFF);
       // It warns at every start of a setting for global tables, of which there are none.
       CONTEXT.getLogger("org.apache.kafka.streams.StreamsConfig").setLevel(Level.ERROR);
     }

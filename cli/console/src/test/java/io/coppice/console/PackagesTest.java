@@ -21,6 +21,7 @@ class PackagesTest {
       new ClassFileImporter()
           .withImportOption(new ImportOption.DoNotIncludeTests())
           .withImportOption(location -> !location.contains("-tests.jar"))
+          .withImportOption(location -> !location.contains("/io/coppice/shaded/"))
           .importPackages("io.coppice");
 
   /**
