@@ -251,6 +251,14 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
     if (question.isPresent()) {
       return;
     }
+    if (run.hasDifferentialPrivacy() && memory.hadOtherNoise(named.getRound())) {
+      // The mean of two answers would have less noise.
+      LOG.warn(
+          "round {} was answered before the upgrade; if it never closes, start a new run",
+          named.getRound());
+      due = null;
+      return;
+    }
     if (submissions == null) {
       submissions = new Submissions(log, run, opened.getOpenedAt().toEpochMilli(), this::ignored);
     }
