@@ -31,9 +31,27 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <!-- Only for Nd4jTrainer, whose users bring it themselves. -->
+    <dependency>
+      <groupId>org.nd4j</groupId>
+      <artifactId>nd4j-native</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.nd4j</groupId>
+      <artifactId>nd4j-native</artifactId>
+      <classifier>${nd4j.platform}</classifier>
+      <scope>test</scope>
+    </dependency>
     <dependency>
       <groupId>net.jqwik</groupId>
       <artifactId>jqwik</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.nd4j</groupId>
+      <artifactId>protobuf</artifactId>
+      <version>${nd4j.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

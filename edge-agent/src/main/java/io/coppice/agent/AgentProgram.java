@@ -185,7 +185,8 @@ public final class AgentProgram extends Program {
   @Override
   protected Service start(Log log, MeterRegistry meters) {
     SharedDevice device = SharedDevice.forOneAgent();
-    AgentService agent = new AgentService(log, identity, runs, own, device, speed, meters);
+    AgentService agent =
+        new AgentService(log, identity, runs, Workload.of(own), device, speed, meters);
     return RollbackDetector.guard(agent, identity.consent(), log);
   }
 }

@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.consent.PartnerData;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.schemas.RunContext;
@@ -20,14 +20,14 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
       Log log,
       RunDefinition run,
       AgentIdentity identity,
-      PartnerData data,
+      Workload workload,
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {
     super(
         identity.agentId(),
         () -> RunContext.ofAgent(identity.agentId()),
-        () -> new EdgeAgent(log, run, identity, data, device, link, metrics),
+        () -> new EdgeAgent(log, run, identity, workload, device, link, metrics),
         metrics.failures());
     this.run = run;
     this.metrics = metrics;
@@ -50,6 +50,11 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
   /** Whether the agent has ended because its run does not take it; {@link #fault} says why. */
   public boolean isRefused() {
     return phase() == EdgeAgent.Phase.REFUSED;
+  }
+
+  /** Empty until the operator was told. */
+  Optional<RefusedException> refused() {
+    return current().filter(_ -> isRefused()).flatMap(EdgeAgent::refused);
   }
 
   /** Attempts that failed so far. */

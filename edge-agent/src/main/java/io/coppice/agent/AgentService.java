@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.consent.PartnerData;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
@@ -10,6 +10,7 @@ import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -34,7 +35,7 @@ public final class AgentService extends RunService {
 
   private final AgentIdentity identity;
   private final List<String> wanted;
-  private final PartnerData data;
+  private final Workload workload;
   private final SharedDevice device;
   private final DeviceLink link;
   private final MeterRegistry registry;
@@ -49,21 +50,21 @@ public final class AgentService extends RunService {
 
   /**
    * @param wanted ids of the runs, which need not exist yet; empty for all
-   * @param data asked whenever the agent joins a run
+   * @param workload asked whenever the agent joins a run
    * @param device shared by the runs
    */
   public AgentService(
       Log log,
       AgentIdentity identity,
       List<String> wanted,
-      PartnerData data,
+      Workload workload,
       SharedDevice device,
       DeviceLink link,
       MeterRegistry registry) {
     super("agent", log, registry, "agent", identity.agentId());
     this.identity = identity;
     this.wanted = List.copyOf(wanted);
-    this.data = data;
+    this.workload = workload;
     this.device = device;
     this.link = link;
     this.registry = registry;
@@ -116,7 +117,7 @@ public final class AgentService extends RunService {
 
   private AgentRunner runner(RunDefinition run) {
     AgentMetrics metrics = new AgentMetrics(registry, identity.agentId(), run.id());
-    AgentRunner runner = new AgentRunner(log, run, identity, data, device, link, metrics);
+    AgentRunner runner = new AgentRunner(log, run, identity, workload, device, link, metrics);
     runners.put(run.id(), runner);
     return runner;
   }
@@ -181,6 +182,13 @@ public final class AgentService extends RunService {
     wanted.forEach(run -> phases.put(run, EdgeAgent.Phase.WAITING_FOR_RUN));
     runners.forEach((run, runner) -> phases.put(run, runner.phase()));
     return phases;
+  }
+
+  /** Why the agent stays away from runs, by run id. */
+  public Map<String, RefusedException> refusals() {
+    Map<String, RefusedException> refusals = new HashMap<>();
+    runners.forEach((run, runner) -> runner.refused().ifPresent(why -> refusals.put(run, why)));
+    return refusals;
   }
 
   /** A sentence for each run that this device was too slow for. */

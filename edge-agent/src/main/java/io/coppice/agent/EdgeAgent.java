@@ -1,13 +1,8 @@
 package io.coppice.agent;
 
-import io.coppice.consent.PartnerData;
 import io.coppice.consent.RunFacts;
-import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
-import io.coppice.learning.training.Evaluation;
-import io.coppice.learning.training.Evaluator;
-import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Fault;
@@ -17,7 +12,6 @@ import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
@@ -40,7 +34,6 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunFinished;
@@ -91,25 +84,22 @@ public final class EdgeAgent extends Supervised.Work {
   private final Log log;
   private final RunDefinition run;
   private final AgentIdentity identity;
-  private final PartnerData ownData;
+  private final Workload workload;
   private final SharedDevice device;
   private final DeviceLink link;
   private final AgentMetrics metrics;
   private volatile Phase phase = Phase.WAITING_FOR_RUN;
-  private volatile String refusal;
+  private volatile RefusedException refusal;
   private volatile String slowness;
   private final TimeLimit limit = new TimeLimit(System::nanoTime);
 
   /** The agent's own data, as the run numbers and scales them. */
-  private AgentData data;
+  private Workload.Prepared data;
 
   private TransactionalWriter writer;
   private SharedFollower follower;
   private ClientWork work;
   private CostModel cost;
-
-  /** Null until the agent evaluates. */
-  private Evaluator evaluator;
 
   /** What a round costs on this device; null if it was not measured. */
   private CostProfile profile;
@@ -143,21 +133,18 @@ public final class EdgeAgent extends Supervised.Work {
   /** Bytes that the link has carried. */
   private long carried;
 
-  /**
-   * @param data asked once the run is acceptable otherwise; may throw a {@link RefusedException}
-   */
   public EdgeAgent(
       Log log,
       RunDefinition run,
       AgentIdentity identity,
-      PartnerData data,
+      Workload workload,
       SharedDevice device,
       DeviceLink link,
       AgentMetrics metrics) {
     this.log = log;
     this.run = run;
     this.identity = identity;
-    this.ownData = data;
+    this.workload = workload;
     this.device = device;
     this.link = link;
     this.metrics = metrics;
@@ -185,6 +172,10 @@ public final class EdgeAgent extends Supervised.Work {
   /** Why the run does not take this agent, in one sentence; empty if it does. */
   @Override
   public Optional<String> refusal() {
+    return refused().map(RefusedException::getMessage);
+  }
+
+  Optional<RefusedException> refused() {
     return Optional.ofNullable(refusal);
   }
 
@@ -193,8 +184,8 @@ public final class EdgeAgent extends Supervised.Work {
     try (RunContext _ = RunContext.of(run.id())) {
       takePart();
     } catch (RefusedException e) {
-      refusal = e.getMessage();
-      LOG.error("agent {} ends: {}", identity.agentId(), refusal);
+      refusal = e;
+      LOG.error("agent {} ends: {}", identity.agentId(), e.getMessage());
       e.reason().ifPresent(this::explain);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -214,14 +205,14 @@ public final class EdgeAgent extends Supervised.Work {
     if (wasOver) {
       return;
     }
-    checkNetwork();
+    workload.checkNetwork(run);
     checkAdmission(state);
-    data = fittingData();
+    data = workload.prepare(log, run, identity, device);
     LOG.info(device.memory().reserve(run));
     if (stopped) {
       return; // its writer would fence the agent that has replaced this one
     }
-    if (run.fleetQuantile().isPresent()) {
+    if (run.fleetQuantile().isPresent() && data.isMeasurable()) {
       phase = Phase.MEASURING;
       profile = measure();
       metrics.measured(run.layout(), profile);
@@ -231,7 +222,7 @@ public final class EdgeAgent extends Supervised.Work {
             new TransactionalWriter(
                 log.cluster(), transactionalId(), run.id(), UploadTime.of(run, link));
         SharedFollower openFollower = device.follow(log, run, new Watcher());
-        ClientWork openWork = run.algorithm().client(run, identity.agentId(), data, device)) {
+        ClientWork openWork = data.work()) {
       writer = openWriter;
       follower = openFollower;
       work = openWork;
@@ -258,21 +249,7 @@ public final class EdgeAgent extends Supervised.Work {
       }
     } finally {
       device.free(run);
-      if (evaluator != null) {
-        evaluator.close();
-        evaluator = null;
-      }
-    }
-  }
-
-  /** Other agents may know a network that this one cannot compute. */
-  private void checkNetwork() {
-    try {
-      if (run.algorithm().trainsNetwork()) {
-        run.architecture();
-      }
-    } catch (IllegalArgumentException e) {
-      throw new RefusedException(AbsenceReason.NETWORK, e.getMessage());
+      data.close();
     }
   }
 
@@ -309,36 +286,9 @@ public final class EdgeAgent extends Supervised.Work {
     refuseIf(state.refusal(identity.agentId(), identity.publicKey()));
   }
 
-  private void checkConsent(RunFacts step) {
-    identity.consent().decide(run, step).enforce();
-  }
-
   private void refuseIf(Optional<Fault> fault) {
     if (fault.isPresent()) {
       throw new RefusedException(null, fault.get().detail() + " " + identity.advice());
-    }
-  }
-
-  private AgentData fittingData() throws InterruptedException {
-    try {
-      identity.consent().decideData(log, run, ownData.schemaFor(run)).enforce();
-      AgentData own = ownData.samplesFor(run);
-      // The run's classes may leave out all but a few.
-      AgentData fitted =
-          run.algorithm().prepare(run, own, people -> checkConsent(new RunFacts.Cohort(people)));
-      if (run.hasDifferentialPrivacy()) {
-
-        LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
-      }
-      fitted.train().notes().forEach(note -> LOG.warn("run {}: {}", run.id(), note));
-      return fitted;
-    } catch (DataFormatException e) {
-      throw new RefusedException(
-          AbsenceReason.DATA,
-          "Run %s cannot use the data of agent %s: %s",
-          run.id(),
-          identity.agentId(),
-          e.getMessage());
     }
   }
 
@@ -361,7 +311,7 @@ public final class EdgeAgent extends Supervised.Work {
 
   private void join() {
     writer.begin();
-    int samples = run.isPrivate() ? 1 : data.train().size();
+    int samples = run.isPrivate() ? 1 : data.sampleCount();
     writer.sendJoin(
         log.serdes(),
         identity.agentId(),
@@ -371,10 +321,7 @@ public final class EdgeAgent extends Supervised.Work {
     tell(Optional.empty());
     writer.commit();
     LOG.info(
-        "agent {} joined run {} with {} samples",
-        identity.agentId(),
-        run.id(),
-        data.train().size());
+        "agent {} joined run {} with {} samples", identity.agentId(), run.id(), data.sampleCount());
   }
 
   /** What was read counts only when it would have arrived. */
@@ -557,7 +504,7 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void submit(ClientUpdate update) throws InterruptedException {
-    checkConsent(new RunFacts.Update(update.round(), keepers));
+    identity.consent().decide(run, new RunFacts.Update(update.round(), keepers)).enforce();
     UpdateRecords records = records(update);
     long before = writer.bytesWritten();
     writer.beginUpdate(update.round(), () -> stopped);
@@ -601,17 +548,12 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void evaluate(FoldedRound round) {
-    if (evaluator == null) {
-      evaluator = new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets());
-    }
-    long start = System.nanoTime();
-    Evaluation found =
-        evaluator.evaluate(round.after(), round.mask(), data.holdOut().orElseThrow());
-    RoundEvaluated result =
-        EvaluationRecords.toLog(
-            run, round.round(), identity.agentId(), found, round.mask().density(), start);
-    report(result);
-    metrics.evaluated(result);
+    data.evaluate(
+        round,
+        result -> {
+          report(result);
+          metrics.evaluated(result);
+        });
   }
 
   private final class Watcher implements RunFollower.Listener {
@@ -704,8 +646,7 @@ public final class EdgeAgent extends Supervised.Work {
       work.folded(round, folded.before(), folded.mask());
       metrics.folded(round, folded.mask().density());
       if (phase != Phase.CATCHING_UP
-          && run.definition().getEvaluation().getMode() == EvaluationMode.FEDERATED
-          && data.holdOut().isPresent()) {
+          && run.definition().getEvaluation().getMode() == EvaluationMode.FEDERATED) {
         unevaluated = run.isEvaluated(round) ? null : folded;
         if (unevaluated == null) {
           evaluate(folded);

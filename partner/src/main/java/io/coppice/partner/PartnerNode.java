@@ -6,6 +6,7 @@ import io.coppice.agent.AgentService;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
+import io.coppice.agent.Workload;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
@@ -19,6 +20,9 @@ import io.coppice.partner.models.LabelCheck;
 import io.coppice.partner.models.LocalBaseline;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.Provenance;
+import io.coppice.partner.trainer.Trainer;
+import io.coppice.partner.trainer.TrainerResult;
+import io.coppice.partner.trainer.TrainerWorkload;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -46,6 +50,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -71,19 +76,25 @@ public final class PartnerNode implements AutoCloseable {
   private static final Duration LOOK = Duration.ofMillis(500);
 
   private final Chores chores = new Chores(this::complain);
-  private final SharedDevice device = SharedDevice.forOneAgent();
   private final CountDownLatch ended = new CountDownLatch(1);
   private final PartnerHome home;
   private final Consumer<PartnerEvent> listener;
   private final LockFile lock;
-  private final LocalDataSource data;
   private final Supplier<Log> connection;
   private final Log log;
   private final ConsentPolicy consent;
   private final Questions questions;
   private final AgentService agent;
   private final KeeperService keeper;
-  private final LocalBaseline baseline;
+
+  /** A partner has either files or a trainer. */
+  private final Optional<OwnFiles> files;
+
+  private final Optional<TrainerWorkload> trainer;
+  private final SharedDevice device;
+
+  /** Whether the log was compared with the seals that this partner remembers. */
+  private volatile boolean isCompared;
 
   /** Null until the partner takes part. */
   private volatile @Nullable RollbackDetector detector;
@@ -97,6 +108,8 @@ public final class PartnerNode implements AutoCloseable {
     private final Invitation invitation;
     private final PartnerHome home;
     private Optional<Path> data = Optional.empty();
+    private Optional<Trainer> trainer = Optional.empty();
+    private boolean allowsOpenRuns;
     private Optional<String> proxy = Optional.empty();
     private Optional<String> maxEpsilon = Optional.empty();
     private Approver approver = Approver.NOBODY;
@@ -113,6 +126,21 @@ public final class PartnerNode implements AutoCloseable {
      */
     public Builder data(Path path) {
       data = Optional.of(path);
+      return this;
+    }
+
+    /**
+     * Your own network and samples, instead of {@link #data}. {@link
+     * PartnerNode#awaitParameters(String)} has the result.
+     */
+    public Builder trainer(Trainer own) {
+      trainer = Optional.of(own);
+      return this;
+    }
+
+    /** Whether a trainer also joins runs in which everybody can read its updates. Default: no. */
+    public Builder openRuns(boolean allowed) {
+      allowsOpenRuns = allowed;
       return this;
     }
 
@@ -185,6 +213,10 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     private PartnerNode open() throws InterruptedException {
+      if (trainer.isPresent() ? data.isPresent() : allowsOpenRuns) {
+        throw UserError.badInput(
+            "Give either data or a trainer; only a trainer can join open runs.");
+      }
       if (home.prepare()) {
         listener.accept(
             new PartnerEvent.Notice(
@@ -221,23 +253,26 @@ public final class PartnerNode implements AutoCloseable {
     home = given.home;
     listener = given.listener;
     given.maxEpsilon.ifPresent(home::rememberLimit);
-    Path path =
-        given
-            .data
-            .or(home::data)
-            .orElseThrow(
-                () -> UserError.badInput("--data is missing: name your file or directory."));
-    data = UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
-    home.remember(path);
+    trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
+    device = trainer.isPresent() ? new SharedDevice(1) : SharedDevice.forOneAgent();
+    Optional<LocalDataSource> data =
+        trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
 
     Invitation invitation = given.invitation;
     Membership member = home.member(invitation, given.proxy);
     connection = () -> home.connect(invitation, member);
     log = connect();
     questions = new Questions(home, log, given.approver, this::mention);
-    questions.askFirst();
+    questions.askFirst(given.allowsOpenRuns);
+    if (trainer.isPresent() && !home.trustsOperatorWeights()) {
+      throw UserError.failed(
+          "Your own network needs the operator's initial weights. To be asked again, delete %s.",
+          home.file(PartnerHome.ANY_NETWORK));
+    }
+    files = data.map(OwnFiles::new);
+    Workload workload = files.map(Workload::of).orElseGet(trainer::orElseThrow);
 
-    consent = new ConsentPolicy(home, false, this::say);
+    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
         new KeeperService(
@@ -249,9 +284,20 @@ public final class PartnerNode implements AutoCloseable {
         new AgentIdentity(Voucher.agentOf(home.partner()), AgentKey.in(home.keyFile()), consent);
     agent =
         new AgentService(
-            log, identity, List.of(), new RunData(), device, DeviceLink.ofSpeed("100mbit"), meters);
-    baseline = new LocalBaseline(home, log, device, this::say);
-    baseline.onNewSamples(data.newest());
+            log, identity, List.of(), workload, device, DeviceLink.ofSpeed("100mbit"), meters);
+  }
+
+  private LocalDataSource readData(Builder given) {
+    Path path =
+        given
+            .data
+            .or(home::data)
+            .orElseThrow(
+                () -> UserError.badInput("--data is missing: name your file or directory."));
+    LocalDataSource data =
+        UserError.reading("--data", () -> new LocalDataSource(home, path, this::say));
+    home.remember(path);
+    return data;
   }
 
   private Log connect() throws InterruptedException {
@@ -274,14 +320,14 @@ public final class PartnerNode implements AutoCloseable {
     chores.every(LOOK, new Watch());
     chores.every(Duration.ofSeconds(2), new Asking());
     chores.every(Duration.ofHours(1), this::renewVoucher);
-    chores.every(data.interval(), this::takeNewData);
-    chores.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
+    files.ifPresent(OwnFiles::watch);
     detector = new RollbackDetector(consent, log, this::say, this::startOver);
   }
 
   private void startOver() {
     keeper.startOver();
     agent.startOver();
+    isCompared = true;
   }
 
   /**
@@ -292,6 +338,9 @@ public final class PartnerNode implements AutoCloseable {
    */
   public Path awaitModel(String runId) throws InterruptedException {
     UserError.checkName("The run", runId);
+    if (files.isEmpty()) {
+      throw UserError.badInput("A partner with a trainer stores no models: use awaitParameters.");
+    }
     while (home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
       if (awaitEnd(LOOK)) {
         throw UserError.failed("The partner was closed before run %s gave a model.", runId);
@@ -307,6 +356,42 @@ public final class PartnerNode implements AutoCloseable {
       throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
     }
     return file;
+  }
+
+  /**
+   * Waits until a run has ended, and no other run needs this partner. The run need not exist yet.
+   *
+   * @return the verified parameters after its last round, as a vector of {@link Trainer}
+   * @throws UserError if the trainer cannot take part, the run gives no verified model, or the
+   *     partner ends before
+   */
+  public float[] awaitParameters(String runId) throws InterruptedException {
+    return awaitParameters(Optional.of(runId), (_, _) -> {});
+  }
+
+  /**
+   * Like {@link #awaitParameters(String)}, for a caller that may not want to wait for other runs.
+   *
+   * @param runId empty for the run that finishes first
+   * @param early gets its id and parameters in this thread, as soon as they are verified
+   */
+  public float[] awaitParameters(Optional<String> runId, BiConsumer<String, float[]> early)
+      throws InterruptedException {
+    runId.ifPresent(id -> UserError.checkName("The run", id));
+    TrainerWorkload own =
+        trainer.orElseThrow(
+            () -> UserError.badInput("This partner has no trainer: use awaitModel."));
+    TrainerResult result =
+        new TrainerResult(
+            new TrainerResult.Parts(home, log, consent, own, agent, keeper, this::say),
+            runId,
+            early);
+    while (!isCompared || !result.look()) {
+      if (awaitEnd(Duration.ofMillis(100))) {
+        throw UserError.failed("The partner was closed before its runs ended.");
+      }
+    }
+    return result.weights();
   }
 
   /**
@@ -335,7 +420,31 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /** The owner's files, with what it should know before a run uses them. */
-  private final class RunData implements PartnerData {
+  private final class OwnFiles implements PartnerData {
+    private final LocalDataSource data;
+    private final LocalBaseline baseline;
+
+    OwnFiles(LocalDataSource data) {
+      this.data = data;
+      baseline = new LocalBaseline(home, log, device, PartnerNode.this::say);
+      baseline.onNewSamples(data.newest());
+    }
+
+    void watch() {
+      chores.every(data.interval(), this::takeNewData);
+      chores.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
+    }
+
+    private void takeNewData() {
+      if (data.refresh()) {
+        onNewData(List.of());
+      }
+    }
+
+    private void onNewData(List<String> upToDate) {
+      baseline.onNewSamples(data.newest());
+      agent.rejoin(upToDate);
+    }
 
     @Override
     public Optional<ExpectedSchema> schemaFor(RunDefinition run) throws InterruptedException {
@@ -384,7 +493,7 @@ public final class PartnerNode implements AutoCloseable {
         answers = newest;
         agent.reconsider();
       }
-      baseline.onRuns(agent.activeRunIds());
+      files.ifPresent(own -> own.baseline.onRuns(agent.activeRunIds()));
     }
   }
 
@@ -459,17 +568,6 @@ public final class PartnerNode implements AutoCloseable {
       dismissal = e;
       ended.countDown();
     }
-  }
-
-  private void takeNewData() {
-    if (data.refresh()) {
-      onNewData(List.of());
-    }
-  }
-
-  private void onNewData(List<String> upToDate) {
-    baseline.onNewSamples(data.newest());
-    agent.rejoin(upToDate);
   }
 
   private void say(String line) {

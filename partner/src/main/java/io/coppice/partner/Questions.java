@@ -62,9 +62,9 @@ final class Questions {
   }
 
   /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
-  void askFirst() throws InterruptedException {
+  void askFirst(boolean allowsOpenRuns) throws InterruptedException {
     if (!home.hasConsented()) {
-      Set<Partner> partners = awaitPartners();
+      Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : Settings.LEAST_PARTNERS);
       Set<Partner> former = former(partners);
       if (!isYes(keyCheck(partners, former))) {
         throw UserError.failed(
@@ -90,14 +90,14 @@ final class Questions {
                     "This question needs an answer: run 'coppice join' in a terminal once."));
   }
 
-  private Set<Partner> awaitPartners() throws InterruptedException {
+  private Set<Partner> awaitPartners(int least) throws InterruptedException {
     for (List<String> told = List.of(); ; Thread.sleep(Duration.ofSeconds(1))) {
       List<String> invited = invited();
       Optional<Set<Partner>> found =
           unfinished(log.runs()).stream()
               .map(state -> state.run().partners())
               .findFirst()
-              .or(() -> joined(invited));
+              .or(() -> joined(invited, least));
       if (found.isPresent()) {
         return found.get();
       }
@@ -127,7 +127,9 @@ final class Questions {
       }
     }
     // A newcomer calls before its first run, so the others need its words now.
-    joined(invited()).filter(all -> !areKnown(all)).ifPresent(this::askPartners);
+    joined(invited(), Settings.LEAST_PARTNERS)
+        .filter(all -> !areKnown(all))
+        .ifPresent(this::askPartners);
     return asked.size() > before;
   }
 
@@ -258,9 +260,9 @@ final class Questions {
   }
 
   /** The coalition, if everybody has joined. */
-  private Optional<Set<Partner>> joined(List<String> invited) {
+  private Optional<Set<Partner>> joined(List<String> invited, int least) {
     return Optional.of(PartnerSets.joined(invited))
-        .filter(all -> all.size() >= Math.max(invited.size(), Settings.LEAST_PARTNERS));
+        .filter(all -> all.size() >= Math.max(invited.size(), least));
   }
 
   private boolean isOwn(Set<Partner> partners) {

@@ -312,9 +312,13 @@ public record RunDefinition(
 
   /**
    * How much a sample of each class counts in training. Rare classes count more, so that the model
-   * does not ignore them. The mean over all samples is 1, which keeps the step size.
+   * does not ignore them. The mean over all samples is 1, which keeps the step size. Empty if the
+   * run has no class weights.
    */
-  private List<Double> classWeights() {
+  public List<Double> classWeights() {
+    if (!definition.getTraining().getClassWeights()) {
+      return List.of();
+    }
     List<Double> shares = definition.getData().getShares();
     double sum = shares.stream().mapToDouble(share -> share).sum();
     double roots = shares.stream().mapToDouble(Math::sqrt).sum();

@@ -144,6 +144,12 @@ public abstract class RunService implements Service {
         .collect(Collectors.toSet());
   }
 
+  /** Whether the work on a run refuses to continue, as opposed to a failure that is retried. */
+  public final boolean refuses(String runId) {
+    return workers.getOrDefault(runId, List.of()).stream()
+        .anyMatch(worker -> worker.current().flatMap(Supervised.Work::refusal).isPresent());
+  }
+
   public final int activeRuns() {
     return activeRunIds().size();
   }

@@ -13,8 +13,10 @@ import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
+import io.coppice.schemas.EarlierRound;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -61,16 +63,39 @@ public final class LabelCheck {
           IntStream.range(0, count).map(i -> (int) ((long) i * fitted.size() / count)).toArray();
       Metrics own =
           evaluator.evaluate(model.parameters(), model.mask(), fitted.subset(some)).metrics();
-      return doubt((ClassMetrics) own, common.get(), classes)
-          .map(
-              what ->
-                  "Are your labels swapped? The model of %s %s. Only you are told."
-                      .formatted(run.id(), what));
+      return doubt((ClassMetrics) own, common.get(), classes).map(what -> warning(run.id(), what));
     } catch (IllegalArgumentException e) {
       return Optional.of(
           "Your labels were not checked with the model of %s: %s"
               .formatted(run.id(), e.getMessage()));
     }
+  }
+
+  /**
+   * The same for a network that only its owner can compute.
+   *
+   * @param own tests the model of that round on the owner's data
+   */
+  public static Optional<String> doubt(
+      Log log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
+    Optional<ClassMetrics> common =
+        log.find(Optional.of(from.getRun()))
+            .flatMap(run -> RunView.of(log, run).round(from.getRound()))
+            .flatMap(RoundProgress::verdict)
+            .flatMap(MetricsSummary::classes);
+    if (common.isEmpty()) {
+      return Optional.empty();
+    }
+    List<String> classes =
+        IntStream.range(0, common.get().samples().size()).mapToObj(c -> "class " + c).toList();
+    return own.get()
+        .filter(here -> here.samples().size() == classes.size())
+        .flatMap(here -> doubt(here, common.get(), classes))
+        .map(what -> warning(from.getRun(), what));
+  }
+
+  private static String warning(String run, String what) {
+    return "Are your labels swapped? The model of %s %s. Only you are told.".formatted(run, what);
   }
 
   /** Two classes are judged by their ranking: at a site with sicker patients, one recall is low. */

@@ -11,6 +11,7 @@ import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.EdgeAgent.Phase;
 import io.coppice.agent.RunMemory;
 import io.coppice.agent.SharedDevice;
+import io.coppice.agent.Workload;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
@@ -113,7 +114,7 @@ class AgentServiceTest {
             ring.kafka(),
             RunDefinition.of(read.build(), run.since()),
             identity(),
-            _ -> AgentData.of(ring.share(AGENT)),
+            Workload.of(_ -> AgentData.of(ring.share(AGENT))),
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(meters, AGENT, run.id()));
@@ -170,7 +171,7 @@ class AgentServiceTest {
         ring.kafka(),
         identity(),
         runs,
-        run -> AgentData.of(ring.share(AGENT)),
+        Workload.of(run -> AgentData.of(ring.share(AGENT))),
         on,
         DeviceLink.LOCAL,
         meters);

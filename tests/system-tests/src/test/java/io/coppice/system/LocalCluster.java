@@ -7,6 +7,7 @@ import io.coppice.agent.AgentRunner;
 import io.coppice.agent.AgentService;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
+import io.coppice.agent.Workload;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.aggregator.AggregatorService;
 import io.coppice.consent.ConsentPolicy;
@@ -168,7 +169,7 @@ final class LocalCluster extends TestCluster {
             wayOf(id),
             run,
             new AgentIdentity(id, key, ConsentPolicy.of(Terms.TRIAL)),
-            _ -> new AgentData(share(id), Optional.of(test), Optional.empty()),
+            Workload.of(_ -> new AgentData(share(id), Optional.of(test), Optional.empty())),
             device,
             itsLink,
             new AgentMetrics(agentMeters, id, run.id()));
@@ -185,7 +186,7 @@ final class LocalCluster extends TestCluster {
             wayOf(id),
             run,
             identity,
-            _ -> AgentData.of(data),
+            Workload.of(_ -> AgentData.of(data)),
             device,
             link,
             new AgentMetrics(agentMeters, id, run.id()));
@@ -200,7 +201,7 @@ final class LocalCluster extends TestCluster {
         kafka,
         new AgentIdentity(id, AgentKey.inMemory(keys(id)), ConsentPolicy.of(Terms.TRIAL)),
         List.of(),
-        run -> AgentData.of(train),
+        Workload.of(run -> AgentData.of(train)),
         device,
         link,
         agentMeters);

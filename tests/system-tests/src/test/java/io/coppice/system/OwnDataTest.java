@@ -8,6 +8,7 @@ import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
+import io.coppice.agent.Workload;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.learning.data.Dataset;
@@ -102,7 +103,7 @@ class OwnDataTest {
             run,
             new AgentIdentity(
                 id, AgentKey.inMemory(Signatures.newKeyPair()), ConsentPolicy.of(Terms.TRIAL)),
-            _ -> data,
+            Workload.of(_ -> data),
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(new SimpleMeterRegistry(), id, run.id()));

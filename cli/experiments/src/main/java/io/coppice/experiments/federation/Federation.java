@@ -6,6 +6,7 @@ import io.coppice.agent.AgentMetrics;
 import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
+import io.coppice.agent.Workload;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.embedded.EmbeddedBroker;
@@ -200,7 +201,7 @@ public final class Federation implements AutoCloseable {
           new AgentIdentity(id, key(directory, id), ConsentPolicy.of(Terms.TRIAL));
       AgentMetrics metrics = new AgentMetrics(meters, id, run.id());
       AgentData own = data.get(a);
-      agents.add(new AgentRunner(log, run, identity, _ -> own, device, link, metrics));
+      agents.add(new AgentRunner(log, run, identity, Workload.of(_ -> own), device, link, metrics));
     }
     try {
       agents.forEach(AgentRunner::start);

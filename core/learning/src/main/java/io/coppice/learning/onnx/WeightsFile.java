@@ -63,8 +63,11 @@ public record WeightsFile(ParameterLayout layout, float[] parameters) {
     return new WeightsFile(layout, parameters);
   }
 
-  /** Other names than those of simple layers, such as weight_ih_l0, name a layer each. */
-  private static void add(ParameterLayout.Builder layout, String name, int[] shape) {
+  /**
+   * Adds an array. Other names than those of simple layers, such as weight_ih_l0, name a layer
+   * each.
+   */
+  public static void add(ParameterLayout.Builder layout, String name, int[] shape) {
     int dot = name.lastIndexOf('.');
     Role role = dot < 1 ? null : ROLES.get(name.substring(dot + 1));
     String layer = role == null ? name : name.substring(0, dot);

@@ -50,7 +50,8 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
     }
   }
 
-  private static boolean add(float[] step, double sensitivity, long[] numbers) {
+  /** Clips the step of one record, and adds it. Returns false if it is not finite. */
+  public static boolean add(float[] step, double sensitivity, long[] numbers) {
     double squares = 0;
     for (double value : step) {
       squares += value * value;

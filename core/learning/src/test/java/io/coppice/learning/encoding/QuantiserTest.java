@@ -12,7 +12,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class QuantiserTest {
 
-  /** The Python package has the same cases. */
   @Test
   void bytesAreThoseOfTheLogFormat() {
     assertThat(hex(Encoding.INT8, -63.5f, 1.25f, 0.8f)).isEqualTo("0000003f810202");

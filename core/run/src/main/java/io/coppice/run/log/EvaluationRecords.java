@@ -43,7 +43,8 @@ public final class EvaluationRecords {
         .build();
   }
 
-  private static Object toLog(Metrics answers) {
+  /** The field {@code answers} of a record. */
+  public static Object toLog(Metrics answers) {
     return switch (answers) {
       case ClassMetrics own ->
           new io.coppice.schemas.ClassAnswers(

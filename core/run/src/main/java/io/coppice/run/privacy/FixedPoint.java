@@ -6,6 +6,7 @@ import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
@@ -83,6 +84,26 @@ public record FixedPoint(double unit, int bytesPerValue) {
             ? range * Math.max(agents(run), EXACT_SHARES) + GaussianAccountant.room(run)
             : range * agents(run);
     return unitFor(largest, Integer.BYTES);
+  }
+
+  /**
+   * The exact values of an agent's whole numbers in a run with differential privacy.
+   *
+   * @param clipped is told how many were cut to the run's range, if any
+   */
+  public static float[] withinRange(RunDefinition run, long[] numbers, IntConsumer clipped) {
+    double unit = deltaUnit(run);
+    long most = (long) (run.definition().getPrivacy().getRange() / unit);
+    float[] values = new float[numbers.length];
+    int beyond = 0;
+    for (int i = 0; i < values.length; i++) {
+      beyond += Math.abs(numbers[i]) > most ? 1 : 0;
+      values[i] = (float) (Math.clamp(numbers[i], -most, most) * unit);
+    }
+    if (beyond > 0) {
+      clipped.accept(beyond);
+    }
+    return values;
   }
 
   /** The smallest power of two with which a sum stays in the limit. */

@@ -134,7 +134,6 @@ class GaussianAccountantTest {
     assertThat(agents * most + 7.99 * noise).isLessThan(0x1p30);
   }
 
-  /** The Python package has the same test. */
   @Test
   void unitAndDeviationAreThoseOfTheProtocol() {
     RunDefinition run = run("privacy.epsilon=8 agents.expected=3");

@@ -32,20 +32,12 @@ final class RecordWork {
             model.parameters(),
             model.mask(),
             GaussianAccountant.sensitivity(run, round));
-    double unit = FixedPoint.deltaUnit(run);
-    long most = (long) (run.definition().getPrivacy().getRange() / unit);
-    float[] delta = new float[sum.numbers().length];
-    int clipped = 0;
-    for (int i = 0; i < delta.length; i++) {
-      clipped += Math.abs(sum.numbers()[i]) > most ? 1 : 0;
-      delta[i] = (float) (Math.clamp(sum.numbers()[i], -most, most) * unit); // exact
+    if (sum.leftOut() > 0) {
+      LOG.warn("{} records had no finite gradient", sum.leftOut());
     }
-    if (clipped + sum.leftOut() > 0) {
-      LOG.warn(
-          "{} records had no finite gradient, and {} values were above privacy.range",
-          sum.leftOut(),
-          clipped);
-    }
+    float[] delta =
+        FixedPoint.withinRange(
+            run, sum.numbers(), count -> LOG.warn("{} values were above privacy.range", count));
     return ClientUpdate.of(model, new Values.Mean(delta), ClientUpdate.secondsSince(start));
   }
 }

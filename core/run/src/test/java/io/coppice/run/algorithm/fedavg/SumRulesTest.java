@@ -21,7 +21,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The Python package has a copy of the rules, and tests it with the same cases. */
 class SumRulesTest {
 
   private static final Path FILE = Repository.file("docs/privacy/sum-rules.json");
@@ -34,7 +33,7 @@ class SumRulesTest {
 
   @ParameterizedTest
   @MethodSource("cases")
-  void refusesWhatPythonRefuses(JsonNode given) {
+  void refusesWhatCouldShowSamples(JsonNode given) {
     assertThat(Rules.refusals(definition(given)).stream().map(problem -> problem.key()))
         .as(given.get("name").asText())
         .containsExactlyElementsOf(

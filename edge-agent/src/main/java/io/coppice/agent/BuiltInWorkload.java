@@ -1,0 +1,125 @@
+package io.coppice.agent;
+
+import io.coppice.consent.PartnerData;
+import io.coppice.consent.RunFacts;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.RoundEvaluated;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Lets the run's algorithm compute on data that Coppice has read. */
+record BuiltInWorkload(PartnerData source) implements Workload {
+  private static final Logger LOG = LoggerFactory.getLogger(BuiltInWorkload.class);
+
+  @Override
+  public void checkNetwork(RunDefinition run) {
+    try {
+      if (run.algorithm().trainsNetwork()) {
+        run.architecture();
+      }
+    } catch (IllegalArgumentException e) {
+      throw new RefusedException(AbsenceReason.NETWORK, e.getMessage());
+    }
+  }
+
+  @Override
+  public Prepared prepare(Log log, RunDefinition run, AgentIdentity agent, Device device)
+      throws InterruptedException {
+    return new Fitted(run, agent.agentId(), fittingData(log, run, agent), device);
+  }
+
+  private AgentData fittingData(Log log, RunDefinition run, AgentIdentity agent)
+      throws InterruptedException {
+    try {
+      agent.consent().decideData(log, run, source.schemaFor(run)).enforce();
+      AgentData own = source.samplesFor(run);
+      // The run's classes may leave out all but a few.
+      AgentData fitted =
+          run.algorithm()
+              .prepare(
+                  run,
+                  own,
+                  people -> agent.consent().decide(run, new RunFacts.Cohort(people)).enforce());
+      if (run.hasDifferentialPrivacy()) {
+
+        LOG.info("run {}: {}", run.id(), fitted.train().aboutRecords());
+      }
+      fitted.train().notes().forEach(note -> LOG.warn("run {}: {}", run.id(), note));
+      return fitted;
+    } catch (DataFormatException e) {
+      throw new RefusedException(
+          AbsenceReason.DATA,
+          "Run %s cannot use the data of agent %s: %s",
+          run.id(),
+          agent.agentId(),
+          e.getMessage());
+    }
+  }
+
+  private static final class Fitted implements Prepared {
+    private final RunDefinition run;
+    private final String agentId;
+    private final AgentData data;
+    private final Device device;
+
+    /** Null until the agent evaluates. */
+    private Evaluator evaluator;
+
+    Fitted(RunDefinition run, String agentId, AgentData data, Device device) {
+      this.run = run;
+      this.agentId = agentId;
+      this.data = data;
+      this.device = device;
+    }
+
+    @Override
+    public int sampleCount() {
+      return data.train().size();
+    }
+
+    @Override
+    public boolean isMeasurable() {
+      return true;
+    }
+
+    @Override
+    public ClientWork work() {
+      return run.algorithm().client(run, agentId, data, device);
+    }
+
+    @Override
+    public void evaluate(FoldedRound round, Consumer<RoundEvaluated> publish) {
+      if (data.holdOut().isEmpty()) {
+        return;
+      }
+      if (evaluator == null) {
+        evaluator = new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets());
+      }
+      long start = System.nanoTime();
+      Evaluation found = evaluator.evaluate(round.after(), round.mask(), data.holdOut().get());
+      publish.accept(
+          EvaluationRecords.toLog(
+              run, round.round(), agentId, found, round.mask().density(), start));
+    }
+
+    @Override
+    public void close() {
+      if (evaluator != null) {
+        evaluator.close();
+        evaluator = null;
+      }
+    }
+  }
+}

@@ -1,0 +1,107 @@
+package io.coppice.partner.trainer;
+
+import io.coppice.consent.CohortHistory;
+import io.coppice.consent.PartnerHome;
+import io.coppice.run.RefusedException;
+import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.schemas.AbsenceReason;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * The differencing guard for samples that are known only by their hashes. Each line of its file has
+ * the samples that came or went from one cohort to the next.
+ */
+final class HashedCohorts {
+  /** Scripts were the first trainers, and their history must continue. */
+  private static final String FILE = "samples-python";
+
+  private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
+  private static final Pattern NAME = Pattern.compile("[0-9a-f]{16}-\\d+");
+  private static final SecureRandom SECRET = new SecureRandom();
+
+  private final PartnerHome home;
+  private final CohortHistory history = new CohortHistory(LEAST, Stream.of());
+
+  /** By number in the history: a hash, and which copy of that sample it is. */
+  private final Map<Integer, String> names = new HashMap<>();
+
+  private final BitSet last = new BitSet();
+  private final int known;
+
+  /** The numbers of the present samples. */
+  private final int[] numbers;
+
+  HashedCohorts(PartnerHome home, long[] hashes) {
+    this.home = home;
+    for (String line : home.lines(FILE)) {
+      Stream.of(line.split(" ")).mapToInt(this::number).forEach(last::flip);
+      history.add(last);
+    }
+    known = names.size();
+    Map<Long, Integer> copies = new HashMap<>();
+    numbers =
+        LongStream.of(hashes)
+            .mapToObj(
+                hash ->
+                    HexFormat.of().toHexDigits(hash) + "-" + copies.merge(hash, 1, Integer::sum))
+            .mapToInt(this::number)
+            .toArray();
+  }
+
+  /** The present samples that a private run without noise may use. */
+  int[] choose(Consumer<String> say) {
+    BitSet chosen = history.choose(bits(IntStream.range(0, numbers.length)), SECRET);
+    int waiting = numbers.length - chosen.cardinality();
+    if (waiting > 0) {
+      say.accept(
+          "%d of your %d samples wait: at least %d must change at once, or sums could show one."
+              .formatted(waiting, numbers.length, LEAST));
+    } else if (2 * chosen.get(0, known).cardinality()
+        < Math.min(numbers.length, last.cardinality())) {
+      say.accept(
+          "Most of your samples count as new. If you have only scaled them differently, the really new ones cannot be found: change at least %d at once."
+              .formatted(LEAST));
+    }
+    return IntStream.range(0, numbers.length).filter(i -> chosen.get(numbers[i])).toArray();
+  }
+
+  /** Stores the chosen cohort before it is used. Call it at most once. */
+  void remember(int[] cohort) {
+    BitSet change = bits(IntStream.of(cohort));
+    if (history.add(change)) {
+      change.xor(last);
+      List<String> lines = new ArrayList<>(home.lines(FILE));
+      lines.add(change.stream().mapToObj(names::get).sorted().collect(Collectors.joining(" ")));
+      home.write(FILE, String.join("\n", lines) + "\n");
+    }
+  }
+
+  private BitSet bits(IntStream samples) {
+    return samples.map(i -> numbers[i]).collect(BitSet::new, BitSet::set, BitSet::or);
+  }
+
+  private int number(String name) {
+    if (!NAME.matcher(name).matches()) {
+      throw new RefusedException(
+          AbsenceReason.DATA,
+          "%s is damaged: delete it once at least %d of your samples have changed.",
+          home.file(FILE),
+          LEAST);
+    }
+    int number = history.number(name, name);
+    names.put(number, name);
+    return number;
+  }
+}

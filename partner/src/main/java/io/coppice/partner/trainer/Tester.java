@@ -1,0 +1,18 @@
+package io.coppice.partner.trainer;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.run.RunModel;
+import io.coppice.schemas.RoundEvaluated;
+import java.util.Optional;
+
+/** What a script's {@link Trainer} can do besides training. */
+public interface Tester {
+
+  /** Tests a model on the test data; empty if there are none. */
+  Optional<RoundEvaluated> test(
+      String runId, int round, Mask mask, float[] parameters, String evaluator);
+
+  /** Tests a model on the training data; empty unless it predicts classes. */
+  Optional<ClassMetrics> testOwn(String runId, RunModel model);
+}

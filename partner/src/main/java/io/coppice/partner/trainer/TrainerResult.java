@@ -1,0 +1,260 @@
+package io.coppice.partner.trainer;
+
+import io.coppice.agent.AgentService;
+import io.coppice.audit.Violation;
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerSets;
+import io.coppice.keeper.KeeperService;
+import io.coppice.partner.models.Provenance;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.UnreadableLogException;
+import io.coppice.run.privacy.Voucher;
+import io.coppice.run.relay.RelayException;
+import io.coppice.run.relay.RelayTransport;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.TrainingRun;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/**
+ * Finds the weights that a trainer's owner waits for, and when it may leave without stranding
+ * another run. Used by one thread.
+ */
+public final class TrainerResult {
+  /** An answer of the owner can end these. */
+  private static final Set<AbsenceReason> QUESTIONS =
+      Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DECLINED, AbsenceReason.RETIRED);
+
+  private static final Set<AbsenceReason> TRAINER_FAULTS =
+      Set.of(AbsenceReason.DATA, AbsenceReason.NETWORK, AbsenceReason.SAMPLES);
+  private static final Duration PAUSE = Duration.ofSeconds(2);
+
+  /** The parts of a running partner. */
+  public record Parts(
+      PartnerHome home,
+      Log log,
+      ConsentPolicy consent,
+      TrainerWorkload workload,
+      AgentService agent,
+      KeeperService keeper,
+      Consumer<String> say) {}
+
+  private final Parts partner;
+  private final Log log;
+  private final Optional<String> wanted;
+  private final BiConsumer<String, float[]> taker;
+  private final Set<RunDefinition> givenUp = new HashSet<>();
+  private final Set<String> told = new HashSet<>();
+
+  private List<?> lookedAt = List.of();
+  private long newsSeen = -1;
+  private Instant lastLook = Instant.EPOCH;
+  private boolean awaitsMask;
+  private Optional<float[]> weights = Optional.empty();
+  private Optional<String> failure = Optional.empty();
+
+  /**
+   * @param wanted a run's id; empty for the first one to finish
+   */
+  public TrainerResult(Parts partner, Optional<String> wanted, BiConsumer<String, float[]> taker) {
+    this.partner = partner;
+    this.log = partner.log;
+    this.wanted = wanted;
+    this.taker = taker;
+  }
+
+  /** Hands over the weights once they are there. Returns whether the partner may leave. */
+  public boolean look() throws InterruptedException {
+    try {
+      return hasNews() && isDone(log.runs());
+    } catch (RelayException | UnreadableLogException e) {
+      sayOnce(UserError.sentence(e));
+      lookedAt = List.of();
+      Thread.sleep(PAUSE);
+      return false;
+    }
+  }
+
+  /**
+   * The result, once the partner may leave.
+   *
+   * @throws UserError if there is none
+   */
+  public float[] weights() {
+    return weights.orElseThrow(() -> UserError.failed("%s", failure.orElseThrow()));
+  }
+
+  /** Each round is news at the relay, so that counts only while the agent cannot tell the end. */
+  private boolean hasNews() {
+    Set<String> training = partner.agent.activeRunIds();
+    List<?> now =
+        List.of(
+            training,
+            partner.agent.refusals(),
+            partner.keeper.activeRunIds(),
+            partner.keeper.faults());
+    boolean watchesLog =
+        weights.isPresent()
+            || failure.isPresent()
+            || awaitsMask
+            || wanted.filter(id -> !training.contains(id)).isPresent();
+    long news = RelayTransport.of(log.cluster()).news();
+    boolean isDue = watchesLog && news != newsSeen && lastLook.plus(PAUSE).isBefore(Instant.now());
+    if (now.equals(lookedAt) && !isDue) {
+      return false;
+    }
+    lookedAt = now;
+    newsSeen = news;
+    lastLook = Instant.now();
+    return true;
+  }
+
+  private boolean isDone(List<RunDefinition> runs) throws InterruptedException {
+    runs.forEach(this::noteRefusal);
+    if (weights.isEmpty()) {
+      takeFirst(runs.stream().filter(run -> isCandidate(run) && !givenUp.contains(run)).toList());
+    }
+    if (weights.isEmpty() && failure.isEmpty()) {
+      return false;
+    }
+    failure.filter(_ -> weights.isPresent()).ifPresent(this::sayOnce); // otherwise it is thrown
+    List<RunState> open = log.states(runs.stream().filter(this::isActive).toList());
+    List<RunState> needing = open.stream().filter(this::needsPartner).toList();
+    String sentence =
+        needing.isEmpty()
+            ? "Run %s is not finished: start again when it is to continue."
+            : "Run %s still needs you, so you stay until it ends. Press Ctrl-C to leave now.";
+    (needing.isEmpty() ? open : needing)
+        .stream()
+            .filter(state -> !state.isOver())
+            .forEach(state -> sayOnce(sentence.formatted(state.run().id())));
+    return needing.isEmpty();
+  }
+
+  private boolean isCandidate(RunDefinition run) {
+    return wanted.map(run.id()::equals).orElseGet(() -> partner.workload.hasJoined(run));
+  }
+
+  private void noteRefusal(RunDefinition run) {
+    String name = partner.home.partner();
+    if (isCandidate(run)
+        && run.definition().getTrustedKeys() != null
+        && run.trustedKey(Voucher.agentOf(name)).isEmpty()) {
+      giveUp(
+          run,
+          "Run %s does not name %s: ask the operator for a run that does."
+              .formatted(run.id(), name));
+    }
+    RefusedException refusal = partner.agent.refusals().get(run.id());
+    if (refusal == null || refusal.reason().filter(QUESTIONS::contains).isPresent()) {
+      return;
+    }
+    boolean isTrainerFault = refusal.reason().filter(TRAINER_FAULTS::contains).isPresent();
+    if (isTrainerFault && canSpareAgent(run)) {
+      sayOnce("%s takes part in run %s, but only as a keeper.".formatted(name, run.id()));
+    }
+    if (isCandidate(run) && (wanted.isPresent() || isTrainerFault)) {
+      giveUp(run, refusal.getMessage());
+    }
+  }
+
+  private void giveUp(RunDefinition run, String why) {
+    givenUp.add(run);
+    failure = failure.or(() -> Optional.of(why));
+  }
+
+  /** The order is that of the ledger, so that all partners take the same run. */
+  private void takeFirst(List<RunDefinition> candidates) throws InterruptedException {
+    List<RunDefinition> over =
+        log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList();
+    List<RunView> views = new ArrayList<>(RunView.of(log, over));
+    views.sort(Comparator.comparing(view -> view.finished().orElseThrow().getFinishedAt()));
+    for (RunView view : views) {
+      RunDefinition run = view.run();
+      if (view.lastClosedRound() < 0 && wanted.isEmpty()) {
+        sayOnce(VerifiedWeights.noModel(run).getMessage());
+        continue;
+      }
+      try {
+        take(run, view.lastClosedRound());
+        return;
+      } catch (Violation e) {
+        giveUp(run, VerifiedWeights.unverified(run, e.getMessage()).getMessage());
+      } catch (UserError | RefusedException e) {
+        giveUp(run, e.getMessage());
+      }
+    }
+  }
+
+  private void take(RunDefinition run, int last) throws InterruptedException {
+    if (last < 0) {
+      throw VerifiedWeights.noModel(run);
+    }
+    if (partner.consent.state().lostRuns().contains(run.id())) {
+      throw VerifiedWeights.unverified(run, "You know another seal for this name.");
+    }
+    if (!partner.consent.hasAgreedTo(run)) {
+      throw VerifiedWeights.unverified(run, "You have not agreed to it.");
+    }
+    log.checkNotArchived(run);
+    if (!partner.workload.hasJoined(run)) {
+      partner.workload.checkNetwork(run);
+      partner.workload.arrange(run);
+    }
+    awaitsMask = !log.masks(run).containsKey(run.maskVersionIn(last + 1));
+    if (!awaitsMask) {
+      weights =
+          Optional.of(
+              VerifiedWeights.of(new Provenance(partner.home, log), run, last, partner.say));
+      taker.accept(run.id(), weights.get());
+    }
+  }
+
+  private boolean isActive(RunDefinition run) {
+    return partner.agent.activeRunIds().contains(run.id())
+        || partner.keeper.activeRunIds().contains(run.id());
+  }
+
+  private boolean needsPartner(RunState state) {
+    RunDefinition run = state.run();
+    if (state.isOver()) {
+      return true; // its keeper is about to delete the keys
+    }
+    boolean isHalted =
+        state.isStopped()
+            || state.isVoid()
+            || partner.keeper.refuses(run.id())
+            || !partner.home.sets().retired(PartnerSets.keepers(run)).isEmpty();
+    boolean hasBegun = state.closedRounds() > 0 || !state.participants().isEmpty();
+    return !isHalted
+        && (partner.agent.activeRunIds().contains(run.id()) || (hasBegun && canSpareAgent(run)));
+  }
+
+  /** Whether this partner's keeper is of use without its agent. */
+  private boolean canSpareAgent(RunDefinition run) {
+    TrainingRun definition = run.definition();
+    return run.keepers().contains(partner.home.partner())
+        && definition.getPrivacy().getQuorum() < run.partners().size()
+        && definition.getParticipation().getQuorum() < definition.getTrustedKeys().size();
+  }
+
+  private void sayOnce(String line) {
+    if (told.add(line)) {
+      partner.say.accept(line);
+    }
+  }
+}

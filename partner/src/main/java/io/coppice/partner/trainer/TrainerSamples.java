@@ -1,0 +1,110 @@
+package io.coppice.partner.trainer;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PartnerHome;
+import io.coppice.consent.RunFacts;
+import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.Voucher;
+import java.security.SecureRandom;
+import java.util.Arrays;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+
+/** Chooses which of a trainer's samples each round of one run uses. */
+final class TrainerSamples {
+  /**
+   * So many may be left out as rare. Otherwise a small site would refuse, and reveal a rare class.
+   */
+  private static final int RARE = 2 * RareValueSuppression.LEAST_PEOPLE;
+
+  private static final SecureRandom SECRET = new SecureRandom();
+
+  private final RunDefinition run;
+  private final Trainer trainer;
+  private final PartnerHome home;
+  private final ConsentPolicy consent;
+  private final Consumer<String> say;
+
+  private int count;
+
+  /** Null if the trainer has none. */
+  private long[] hashes;
+
+  private int[] usable;
+
+  TrainerSamples(
+      RunDefinition run,
+      Trainer trainer,
+      PartnerHome home,
+      ConsentPolicy consent,
+      Consumer<String> say) {
+    this.run = run;
+    this.trainer = trainer;
+    this.home = home;
+    this.consent = consent;
+    this.say = say;
+  }
+
+  /**
+   * Looks at the samples as they are now, and returns their number.
+   *
+   * @throws RefusedException if too few of them may be used
+   */
+  int refresh() {
+    int now = trainer.sampleCount();
+    checkArgument(now > 0, "The trainer has no samples.");
+    if (run.isPrivate() && !run.hasDifferentialPrivacy()) {
+      long[] newest = trainer.sampleHashes().map(long[]::clone).orElse(null);
+      checkArgument(
+          newest == null || newest.length == now,
+          "The trainer must have a hash for each of its %d samples.",
+          now);
+      if (now != count || !Arrays.equals(newest, hashes)) {
+        usable = newest == null ? usableOf(IntStream.range(0, now).toArray()) : guarded(newest);
+        hashes = newest;
+      }
+    }
+    count = now;
+    return count;
+  }
+
+  /** In a private run nobody else can guess the batches, or two runs could differ by one update. */
+  int[][] batches(int round) {
+    refresh();
+    if (run.hasDifferentialPrivacy()) {
+      return IntStream.range(0, count).mapToObj(sample -> new int[] {sample}).toArray(int[][]::new);
+    }
+    int steps = run.definition().getTraining().getLocalSteps();
+    int size = run.definition().getTraining().getBatchSize();
+    int[] drawn =
+        run.isPrivate()
+            ? SECRET.ints(run.samplesPerRound(), 0, usable.length).map(i -> usable[i]).toArray()
+            : new BatchSequence(count, run.definition().getSeed(), Voucher.agentOf(home.partner()))
+                .indices(round, steps, size);
+    return IntStream.range(0, steps)
+        .mapToObj(step -> Arrays.copyOfRange(drawn, step * size, (step + 1) * size))
+        .toArray(int[][]::new);
+  }
+
+  private int[] guarded(long[] present) {
+    HashedCohorts guard = new HashedCohorts(home, present);
+    int[] cohort = guard.choose(say);
+    int[] kept = usableOf(cohort);
+    guard.remember(cohort);
+    return kept;
+  }
+
+  private int[] usableOf(int[] cohort) {
+    consent.decide(run, new RunFacts.Cohort(cohort.length)).enforce();
+    int[] kept = IntStream.of(trainer.usable(run.id(), cohort.clone())).distinct().toArray();
+    checkArgument(
+        IntStream.of(kept).allMatch(sample -> Arrays.binarySearch(cohort, sample) >= 0),
+        "The trainer's usable samples must be a part of the cohort.");
+    consent.decide(run, new RunFacts.Cohort(Math.min(cohort.length, kept.length + RARE))).enforce();
+    return kept;
+  }
+}

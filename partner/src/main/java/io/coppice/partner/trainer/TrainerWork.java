@@ -1,0 +1,206 @@
+package io.coppice.partner.trainer;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import io.coppice.learning.pruning.LargestImportance;
+import io.coppice.learning.training.ClippedGradientSum;
+import io.coppice.learning.training.LocalUpdate;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.Values;
+import io.coppice.run.privacy.FixedPoint;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.UpdateWeights;
+import java.util.ConcurrentModificationException;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Makes the updates of one run from what a {@link Trainer} returns, and checks what it can. */
+final class TrainerWork {
+  private static final Logger LOG = LoggerFactory.getLogger(TrainerWork.class);
+
+  /** How often a round starts while its samples change. */
+  private static final int ATTEMPTS = 3;
+
+  private final RunDefinition run;
+  private final Trainer trainer;
+  private final TrainerSamples samples;
+  private final Consumer<String> say;
+  private final long weight;
+
+  /** Since the last upload, in layout order; null if there is none. */
+  private float[] importance;
+
+  TrainerWork(
+      RunDefinition run,
+      Trainer trainer,
+      TrainerSamples samples,
+      int sampleCount,
+      Consumer<String> say) {
+    this.run = run;
+    this.trainer = trainer;
+    this.samples = samples;
+    this.say = say;
+    weight =
+        run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
+            ? sampleCount
+            : run.samplesPerRound();
+  }
+
+  /** How much an update counts in the mean. */
+  long weight() {
+    return weight;
+  }
+
+  ClientUpdate compute(RunModel model) {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        return run.hasDifferentialPrivacy() ? clipped(model) : trained(model);
+      } catch (ConcurrentModificationException e) {
+        if (attempt == ATTEMPTS) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private Trainer.Round round(RunModel model) {
+    int number = model.nextRound();
+    return new Trainer.Round(
+        run.id(),
+        number,
+        model.mask().appliedTo(model.parameters()),
+        model.mask().factors(),
+        samples.batches(number),
+        run.learningRate(number),
+        run.classWeights(),
+        run.accumulatesImportance() || run.uploadsIn(number));
+  }
+
+  private ClientUpdate trained(RunModel model) {
+    long start = System.nanoTime();
+    Trainer.Round round = round(model);
+    Trainer.Update update = trainer.train(round);
+    float[] delta =
+        new LocalUpdate(
+                model.mask().gather(checked(update.delta())), update.loss(), round.batches().length)
+            .decayed(model.parameters(), model.mask(), run.weightDecay(round.number()))
+            .activeDelta();
+    if (run.isPrivate()) {
+      warnOfRange(round.number(), delta);
+    }
+    return new ClientUpdate(
+        round.number(),
+        model.maskVersion(),
+        weight,
+        update.loss(),
+        ClientUpdate.secondsSince(start),
+        new Values.Mean(delta),
+        round.needsGradients() ? upload(model, checked(update.gradients())) : Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  private Optional<float[]> upload(RunModel model, float[] gradients) {
+    float[] sum = importance == null ? new float[gradients.length] : importance;
+    for (int i = 0; i < sum.length; i++) {
+      sum[i] += gradients[i] * gradients[i] * run.samplesPerRound();
+    }
+    if (!run.uploadsIn(model.nextRound())) {
+      importance = sum;
+      return Optional.empty();
+    }
+    importance = null;
+    Double share = run.definition().getPruning().getImportanceShare();
+    if (share != null) {
+      LargestImportance.keep(model.mask(), sum, share);
+    }
+    return Optional.of(sum);
+  }
+
+  private ClientUpdate clipped(RunModel model) {
+    long start = System.nanoTime();
+    Trainer.Round round = round(model);
+    double sensitivity = GaussianAccountant.sensitivity(run, round.number());
+    long[] sum = trainer.clippedSum(round, sensitivity);
+    checkLength(sum.length);
+    double length =
+        Math.sqrt(LongStream.of(sum).asDoubleStream().map(value -> value * value).sum());
+    checkArgument(
+        length <= sensitivity * round.batches().length,
+        "The trainer's sum is longer than clipped gradients can make it.");
+    long[] active = IntStream.of(model.mask().activeIndexes()).mapToLong(i -> sum[i]).toArray();
+    float[] delta =
+        FixedPoint.withinRange(run, active, count -> warnOfClipping(round.number(), count));
+    return ClientUpdate.of(model, new Values.Mean(delta), ClientUpdate.secondsSince(start));
+  }
+
+  /** The default of {@link Trainer#clippedSum}. */
+  static long[] clipEachSample(Trainer trainer, Trainer.Round round, double sensitivity) {
+    long[] sum = new long[round.parameters().length];
+    for (int[] sample : round.batches()) {
+      try {
+        Trainer.Round alone =
+            new Trainer.Round(
+                round.runId(),
+                round.number(),
+                round.parameters().clone(),
+                round.mask(),
+                new int[][] {sample},
+                1,
+                round.classWeights(),
+                false);
+        float[] step = trainer.train(alone).delta();
+        checkArgument(step.length == sum.length, "Its delta has %d values.", step.length);
+        checkArgument(
+            ClippedGradientSum.add(step, sensitivity, sum), "Its gradient is not finite.");
+      } catch (RuntimeException e) { // a refusal would show that this sample is here
+        LOG.warn("sample {} is left out: {}", sample[0], e.toString());
+      }
+    }
+    return sum;
+  }
+
+  private float[] checked(float[] vector) {
+    checkLength(vector.length);
+    checkArgument(
+        IntStream.range(0, vector.length).allMatch(i -> Float.isFinite(vector[i])),
+        "The training diverged. Look for missing values in your data. If there are none, a lower training.learning-rate may help.");
+    return vector;
+  }
+
+  private void checkLength(int length) {
+    checkArgument(
+        length == run.layout().size(),
+        "The trainer returned %d values, but the network has %d.",
+        length,
+        run.layout().size());
+  }
+
+  /** A trainer may have its own optimiser, which ignores the run's learning rate. */
+  private void warnOfRange(int round, float[] delta) {
+    FixedPoint numbers = FixedPoint.of(run, round, ShardKind.DELTA);
+    double largest =
+        IntStream.range(0, delta.length).mapToDouble(i -> Math.abs(delta[i])).max().orElse(0);
+    if (numbers.bytesPerValue() == Short.BYTES && largest > 0 && largest < numbers.unit()) {
+      say.accept(
+          "Round %d: your changes are smaller than their rounding; ask the operator for a run with encoding.bits=0."
+              .formatted(round + 1));
+    }
+    warnOfClipping(round, numbers.clipped(run, delta));
+  }
+
+  private void warnOfClipping(int round, long count) {
+    if (count > 0) {
+      say.accept(
+          "Round %d: %d changes were larger than privacy.range, and were clipped."
+              .formatted(round + 1, count));
+    }
+  }
+}

@@ -1,0 +1,189 @@
+package io.coppice.partner.trainer;
+
+import io.coppice.agent.AgentIdentity;
+import io.coppice.agent.Workload;
+import io.coppice.consent.PartnerHome;
+import io.coppice.partner.models.LabelCheck;
+import io.coppice.run.Algorithm;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.privacy.Voucher;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.PrivacyGuarantee;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.TrainingRun;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Lets a {@link Trainer} compute for a partner's agent, one call at a time. */
+public final class TrainerWorkload implements Workload {
+  private static final Logger LOG = LoggerFactory.getLogger(TrainerWorkload.class);
+
+  private final Trainer trainer;
+  private final PartnerHome home;
+  private final Consumer<String> say;
+  private final Set<RunDefinition> joined = ConcurrentHashMap.newKeySet();
+
+  /** Fair, so that runs take turns. */
+  private final ReentrantLock turns = new ReentrantLock(true);
+
+  public TrainerWorkload(Trainer trainer, PartnerHome home, Consumer<String> say) {
+    this.trainer = trainer;
+    this.home = home;
+    this.say = say;
+  }
+
+  @Override
+  public void checkNetwork(RunDefinition run) {
+    if (!run.algorithm().equals(Algorithm.byDefault(run.hasDifferentialPrivacy()))) {
+      throw unfit(
+          run, "your own network cannot compute the algorithm " + run.algorithm().name() + ".");
+    }
+    if (run.definition().getModel() == null) {
+      throw unfit(
+          run, "it has a network of Coppice; define it with --model and your initial weights.");
+    }
+    if (run.definition().getInitialPruning() != null) {
+      throw unfit(run, "it starts with initial pruning; define it with pruning.initial=false.");
+    }
+  }
+
+  @Override
+  public Prepared prepare(Log log, RunDefinition run, AgentIdentity agent, Device device)
+      throws InterruptedException {
+    arrange(run); // first, because a run that does not fit must reserve no budget
+    agent.consent().decideData(log, run, Optional.empty()).enforce();
+    TrainerSamples samples = new TrainerSamples(run, trainer, home, agent.consent(), say);
+    int count = inTurn(run, samples::refresh);
+    if (!run.isPrivate()) {
+      say.accept("Run " + run.id() + " is open: everybody can read your updates.");
+    } else if (run.hasDifferentialPrivacy()) {
+      say.accept(
+          "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less."
+              .formatted(
+                  run.id(), String.join(" ", PrivacyGuarantee.of(run, log::runs).promise())));
+    }
+    joined.add(run);
+    return new Session(log, run, count, new TrainerWork(run, trainer, samples, count, say));
+  }
+
+  void arrange(RunDefinition run) {
+    inTurn(
+        run,
+        () -> {
+          try {
+            trainer.prepare(TrainingRun.newBuilder(run.definition()).build());
+            return null;
+          } catch (IllegalArgumentException e) {
+            throw unfit(run, e.getMessage());
+          }
+        });
+  }
+
+  /** Whether the trainer has taken part in a run since this process started. */
+  boolean hasJoined(RunDefinition run) {
+    return joined.contains(run);
+  }
+
+  private static RefusedException unfit(RunDefinition run, String why) {
+    return new RefusedException(
+        AbsenceReason.NETWORK, "You cannot take part in run %s: %s", run.id(), why);
+  }
+
+  /** A failure of the owner's code becomes a refusal, because another attempt would not help. */
+  private <T> T inTurn(RunDefinition run, Supplier<T> call) {
+    turns.lock();
+    try {
+      return call.get();
+    } catch (RefusedException e) {
+      throw e;
+    } catch (RuntimeException e) {
+      LOG.error("the trainer has failed", e);
+      throw new RefusedException(
+          AbsenceReason.DATA, "You no longer train in run %s. %s", run.id(), UserError.sentence(e));
+    } finally {
+      turns.unlock();
+    }
+  }
+
+  private final class Session implements Prepared, ClientWork {
+    private final Log log;
+    private final RunDefinition run;
+    private final int sampleCount;
+    private final TrainerWork work;
+
+    Session(Log log, RunDefinition run, int sampleCount, TrainerWork work) {
+      this.log = log;
+      this.run = run;
+      this.sampleCount = sampleCount;
+      this.work = work;
+    }
+
+    @Override
+    public int sampleCount() {
+      return sampleCount;
+    }
+
+    @Override
+    public boolean isMeasurable() {
+      return false;
+    }
+
+    @Override
+    public ClientWork work() {
+      return this;
+    }
+
+    @Override
+    public long maxWeight() {
+      return work.weight();
+    }
+
+    @Override
+    public Optional<ClientUpdate> compute(RunModel model, Turn turn) {
+      if (model.nextRound() == 0 && trainer instanceof Tester tester) {
+        run.continuesFrom().ifPresent(from -> checkLabels(tester, from, model));
+      }
+      return Optional.of(inTurn(run, () -> work.compute(model)));
+    }
+
+    private void checkLabels(Tester tester, EarlierRound from, RunModel model) {
+      try {
+        LabelCheck.doubt(log, from, () -> inTurn(run, () -> tester.testOwn(run.id(), model)))
+            .ifPresent(say);
+      } catch (RefusedException e) { // it must not show to others
+        say.accept(
+            "Your labels were not checked with the model of %s: %s"
+                .formatted(from.getRun(), e.getMessage()));
+      }
+    }
+
+    @Override
+    public void evaluate(FoldedRound round, Consumer<RoundEvaluated> publish) {
+      if (trainer instanceof Tester tester) {
+        String agent = Voucher.agentOf(home.partner());
+        inTurn(run, () -> tester.test(run.id(), round.round(), round.mask(), round.after(), agent))
+            // Counts by class could tell something about single samples.
+            .map(figures -> RoundEvaluated.newBuilder(figures).setAnswers(null).build())
+            .ifPresent(publish);
+      }
+    }
+
+    @Override
+    public void close() {}
+  }
+}

@@ -1,0 +1,44 @@
+package io.coppice.partner.trainer;
+
+import io.coppice.audit.Lineage;
+import io.coppice.partner.models.Provenance;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.Failures;
+import java.util.function.Consumer;
+
+/** Gives an owner's own network only weights that pass the checks of a partner's current model. */
+public final class VerifiedWeights {
+  private VerifiedWeights() {}
+
+  /**
+   * The parameters after a round, in layout order; pruned ones are zero.
+   *
+   * @throws UserError if their origin is doubtful
+   * @throws Violation if a record is wrong or missing
+   */
+  public static float[] of(
+      Provenance provenance, RunDefinition run, int round, Consumer<String> say)
+      throws InterruptedException {
+    if (run.isPrivate()) {
+      Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
+    } else {
+      say.accept(
+          "Run %s is open, so you rely on the operator for who has trained its weights."
+              .formatted(run.id()));
+    }
+    Lineage.Replay replay = provenance.replay(run, round);
+    replay.growingSums().ifPresent(text -> say.accept(run.id() + ": Warning: " + text));
+    return replay.model().mask().appliedTo(replay.model().parameters());
+  }
+
+  public static UserError unverified(RunDefinition run, String why) {
+    return UserError.failed(
+        "Run %s is NOT verified, so you do not get its weights: %s", run.id(), why);
+  }
+
+  public static UserError noModel(RunDefinition run) {
+    return UserError.failed(
+        "Run %s was finished before a round closed, so it has no model.", run.id());
+  }
+}
