@@ -30,6 +30,7 @@ jobs:
       - run: deploy/release/archives
       - run: deploy/release/try-archives demo
       - run: deploy/release/try-archives coalition
+      - run: deploy/release/python
       - uses: actions/upload-artifact@v4
         with:
           name: release-${{ matrix.machine }}
@@ -53,7 +54,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
-      - run: deploy/release/python
       - run: deploy/release/maven
       - run: deploy/release/chart
       - uses: actions/upload-artifact@v4
@@ -84,6 +84,8 @@ jobs:
     environment: release
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with: {pattern: release-*, merge-multiple: true, path: target/release}
       - run: deploy/release/python --push
         env:
           TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}

@@ -6,18 +6,14 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from coppice.evaluation import Evaluator, check
+from coppice.bridge import Bridge
+from coppice.child import Child
 from coppice.flower import WRAP, Config, FlowerTrainer, NumPyClient
 from coppice.flower_app import AppTrainer, ClientApp, as_numpy, is_app
-from coppice.noise import Budget
-from coppice.partner import Invitation, Partner
 from coppice.reading import open_run
-from coppice.records import Arrays
 from coppice.refused import Refused
-from coppice.rules import too_few
 from coppice.table import Table
-from coppice.taking_part import TakingPart
-from coppice.trainer import Trainer
+from coppice.trainer import LEAST_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 
 if TYPE_CHECKING:
     import torch
@@ -73,20 +69,14 @@ def join(
     or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not catch it.
     """
     trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config)
-    invited = Invitation.read(invitation)
     takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
-    if fault := trainer.rehearse() or (None if takes_few else too_few(trainer.private_samples())):
+    if fault := trainer.rehearse():
         raise Refused(f"You cannot take part: {fault}.")
-    partner = Partner(invited, directory)
-    try:
-        if max_epsilon is not None:
-            Budget(partner.directory).remember(str(max_epsilon))
-        trainer.use_lots(partner.directory / "samples-python", partner.key.private_bytes_raw())
-        return TakingPart(partner.connect(proxy), partner, trainer, run, open_runs).until_done()
-    except KeyboardInterrupt:
-        raise Refused("Stopped. Start the same script again to continue.") from None
-    finally:
-        partner.close()
+    if not takes_few and trainer.samples is not None and trainer.samples < LEAST_SAMPLES:  # before others wait
+        raise Refused(f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}.")
+    return Bridge(trainer).serve(Child(
+        "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
+        maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
 
 
 def evaluate(
@@ -118,12 +108,7 @@ def evaluate(
     Ctrl-C raises it, too.
     """
     trainer = _trainer(model, data, loss, step, device, data, client, run_config, node_config)
-    opened = open_run(directory, run)
-    check(opened, trainer)
-    try:
-        return trainer.finish(Evaluator(opened, trainer).follow().active())
-    except KeyboardInterrupt:
-        raise Refused("Stopped. Start the same script again to continue.") from None
+    return Bridge(trainer).serve(Child("evaluate", directory=directory, run=run))
 
 
 def _trainer(

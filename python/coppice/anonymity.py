@@ -22,7 +22,7 @@ class Anonymity:
 
     def __init__(self, data: Dataset[Any], usable: Sequence[int], has_classes: bool) -> None:
         """With has_classes, whole numbers among the targets are classes. Targets of 0 and 1 always are."""
-        self.usable = self.kept = usable
+        self.kept = usable
         before = -1
         while before != len(self.kept):  # leaving out some can make others rare
             before = len(self.kept)

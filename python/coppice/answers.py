@@ -7,8 +7,7 @@ import numpy as np
 import numpy.typing as npt
 import torch
 
-from coppice.records import Record
-from coppice.trainer import Judged
+from coppice.trainer import Judged, Record
 
 Values = npt.NDArray[np.float64]
 
@@ -59,12 +58,12 @@ def judged(batches: list[Answers | None], middle: Callable[[], float]) -> Judged
         name: np.bincount(labels.astype(int), minlength=max(2, classes)).tolist()
         for name, labels in (("samples", right), ("predicted", given), ("correct", right[given == right]))}
     area = area_under_curve(values[right == 0], values[right == 1]) if classes <= 2 else None
-    return Judged(float((given == right).mean()), ("io.coppice.schemas.ClassAnswers", {**counts, "auc": area}))
+    return Judged(float((given == right).mean()), {**counts, "auc": area})
 
 
-def number_answers(values: Values, right: Values) -> tuple[str, Record]:
+def number_answers(values: Values, right: Values) -> Record:
     errors, offsets = values - right, right - right.mean()
-    return "io.coppice.schemas.NumberAnswers", {
+    return {
         name: float(figures.mean()) for name, figures in (
             ("error", abs(errors)), ("distance", abs(offsets)), ("squaredError", errors**2), ("offset", offsets),
             ("squaredOffset", offsets**2))}

@@ -6,16 +6,26 @@ import math
 import traceback
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Iterable
-from pathlib import Path
+from collections.abc import Sequence
 from typing import Any, Protocol
 
 import numpy as np
 
-from coppice.records import Arrays, Floats, Record
 from coppice.refused import Refused
-from coppice.rules import LEAST_SAMPLES, NEEDS_SAMPLES, OWN_LOTS
-from coppice.trainer import Judged, Tested, Trained, Work
+from coppice.trainer import (
+    LEAST_SAMPLES,
+    NEEDS_CLASSES,
+    NEEDS_SAMPLES,
+    UNGUARDED,
+    Arrays,
+    Floats,
+    Judged,
+    Record,
+    Tested,
+    Trained,
+    Work,
+    has_epsilon,
+)
 
 Config = dict[str, Any]
 
@@ -44,42 +54,51 @@ def trial_weights(shape: list[int]) -> Floats:
 class ClientTrainer(ABC):
     """Trains as a client does. The settings of the run are in its config."""
 
-    prunes = False
-    knows_classes = False
-    samples = None  # a client says how many it has used, but only afterwards
-
     def __init__(self, example: Arrays) -> None:
         self.example = example  # none if the client does not say what it has
-        self.used: int | None = None  # samples, in the rehearsal
+        self.samples: int | None = None  # that it has used in the rehearsal
+        self.is_private = False
 
     @abstractmethod
     def fit(self, arrays: Arrays, config: Config) -> tuple[Arrays, int, Config]: ...
 
     def rehearse(self) -> str | None:
-        if self.example and self.used is None:
+        if self.example and self.samples is None:
             print("Trying your client for one round. Nothing is sent.", flush=True)
             parameters = vector(self.example)
             try:
-                work = Work(0, 1, LEAST_SAMPLES, 0.01, parameters, np.ones(len(parameters), bool), None, False)
-                _, self.used = self.fitted(work)
+                work = Work(0, [[0] * LEAST_SAMPLES], 0.01, parameters, np.ones(len(parameters), bool), False)
+                _, self.samples = self.fitted(work)
             except Exception as e:
                 at = traceback.extract_tb(e.__traceback__)[-1]
                 where = "" if isinstance(e, ReplyError) else f" ({type(e).__name__} at {at.filename}:{at.lineno})"
                 return f"your client fails in a trial round: {' '.join(str(e).split()).rstrip('.')}{where}"
         return None
 
-    def use_lots(self, path: Path, secret: bytes) -> None:
-        print(f"Only your client sees its data. {OWN_LOTS}", flush=True)
+    def hashes(self, key: bytes) -> bytes | None:
+        return None  # only the client knows its data
 
-    def private_samples(self) -> int | None:
-        return self.used
+    def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
+        print(f"Only your client sees its data. {UNGUARDED}", flush=True)
+        self.is_private = True
+        return cohort
 
-    def private_faults(self) -> Iterable[str]:
-        """Only the client knows its data."""
-        return []
+    def scaling_fault(self) -> str | None:
+        return None
 
-    def record_fault(self) -> str:
-        return "it has privacy.epsilon, and a client cannot limit single records; give model=, data= and loss= instead"
+    def test_own(self, parameters: Floats) -> Tested | None:
+        return None
+
+    def unsupported(self, definition: Record) -> str | None:
+        if definition["pruning"]["policy"] != "none":
+            return "it prunes the network, which your client cannot; define it with pruning.policy=none"
+        if definition["training"]["classWeights"]:
+            return NEEDS_CLASSES
+        if definition["training"]["weights"] == "SAMPLES":
+            return "updates count by the number of samples in it; define it without training.weights"
+        if has_epsilon(definition):
+            return "it has privacy.epsilon, and a client cannot limit single records; give model=, data= and loss="
+        return None
 
     def prepare(self, definition: Record) -> str | None:
         return None  # a client prepares its data itself
@@ -105,13 +124,13 @@ class ClientTrainer(ABC):
             trained, samples = self.fitted(work)
         except ReplyError as e:
             raise Refused(f"Your client fails: {e}.", "NETWORK") from None
-        if work.seed is None and samples < LEAST_SAMPLES:
+        if self.is_private and samples < LEAST_SAMPLES:
             raise Refused(f"Your client has used only {samples} samples; {NEEDS_SAMPLES}.", "SAMPLES")
         return trained
 
     def fitted(self, work: Work) -> tuple[Trained, int]:
         config = {
-            "server_round": work.round + 1, "local_steps": work.steps, "batch_size": work.batch,
+            "server_round": work.round + 1, "local_steps": len(work.batches), "batch_size": len(work.batches[0]),
             "learning_rate": work.learning_rate, "lr": work.learning_rate}
         arrays, samples, metrics = self.fit(self.arrays(work.parameters), config)
         shapes, expected = ([np.shape(array) or (1,) for array in found] for found in (arrays, self.example))

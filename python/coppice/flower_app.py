@@ -15,9 +15,8 @@ import numpy as np
 import numpy.typing as npt
 
 from coppice.flower import ClientTrainer, Config, ReplyError, trial_weights
-from coppice.records import Arrays, Floats, Record
 from coppice.refused import Refused
-from coppice.trainer import SUFFIXES, Judged, Tested
+from coppice.trainer import SUFFIXES, Arrays, Floats, Judged, Record, Tested
 
 if TYPE_CHECKING:
     import torch

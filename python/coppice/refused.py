@@ -15,7 +15,7 @@ class Refused(Ending):
     A script that does not catch it ends with this sentence instead of a stack trace.
     """
 
-    def __init__(self, sentence: str, reason: str = "LOG") -> None:
+    def __init__(self, sentence: str, reason: str = "DATA") -> None:
         """The reason is all that the operator learns: a word of AbsenceReason."""
         super().__init__(sentence)
         self.reason = reason

@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from coppice.records import Floats, Record
 from coppice.refused import Refused
+from coppice.trainer import Floats, Record
 
 LEAST_PEOPLE = 5
 MISSING = {"", "?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!"}
@@ -34,7 +34,7 @@ class Table:
         return len(next(iter(self.cells.values())))
 
     def __getitem__(self, row: int) -> Any:
-        """Raw cells, so that lots recognise a row whatever the knots are."""
+        """Raw cells, so that a row has the same hash whatever the knots are."""
         target = [] if self.targets is None else self.targets[row]
         return {name: cells[row] for name, cells in self.cells.items()}, target
 
@@ -110,7 +110,7 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
 
 
 def _rounded(values: Floats, used: Floats) -> Floats:
-    """Microaggregation, as Java's Levels.ofCells. It ignores the knots, so none splits a group."""
+    """Microaggregation, as Java's Microaggregation.ofCells. It ignores the knots, so none splits a group."""
     known = np.sort(used[~np.isnan(used)])
     if len(known) < LEAST_PEOPLE:
         return np.full_like(values, np.nan)

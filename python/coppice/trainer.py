@@ -1,14 +1,33 @@
 """What the rest of the package needs from whoever computes a network."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
-from coppice.records import Arrays, Flags, Floats, Record
+import numpy as np
+import numpy.typing as npt
 
+Record = dict[str, Any]
+Floats = npt.NDArray[np.float32]
+Flags = npt.NDArray[np.bool_]
+Arrays = list[npt.NDArray[Any]]
+
+LEAST_SAMPLES = 50
+NEEDS_SAMPLES = f"a private run needs {LEAST_SAMPLES}, or the sum could show them"
+UNGUARDED = f"So take care yourself: change at least {LEAST_SAMPLES} samples at once, or sums could show them."
+NEEDS_CLASSES = (
+    "rare classes count more in it, which needs a loss= and one class per sample; define it with"
+    " training.class-weights=false")
 SUFFIXES = {"WEIGHT": "weight", "BIAS": "bias", "RUNNING_MEAN": "running_mean", "RUNNING_VARIANCE": "running_var"}
+
+
+class ChangedError(Exception):
+    """A sample no longer has the hash that was reported."""
+
+
+def has_epsilon(definition: Record) -> bool:
+    return bool(definition["privacy"] and definition["privacy"]["epsilon"])
 
 
 @dataclass(frozen=True)
@@ -16,12 +35,10 @@ class Work:
     """What a round asks of a trainer."""
 
     round: int
-    steps: int
-    batch: int
+    batches: list[list[int]]  # the samples of each step
     learning_rate: float
     parameters: Floats  # pruned ones are zero
     mask: Flags
-    seed: list[int] | None  # of the batches; without it, nobody may be able to guess them
     needs_gradients: bool  # also those of pruned weights
     class_weights: list[float] | None = None  # how much a sample of each class counts
     sensitivity: float | None = None  # for DP-SGD: the longest vector that a record may add, in whole numbers
@@ -40,7 +57,7 @@ class Judged(NamedTuple):
     """How good the answers to a test set are."""
 
     accuracy: float = math.nan  # unknown if answers are neither classes nor numbers; 0 for numbers
-    answers: tuple[str, Record] | None = None  # as in the log: a type, and its fields
+    answers: Record | None = None  # the fields of the log's ClassAnswers or NumberAnswers
 
 
 @dataclass(frozen=True)
@@ -54,10 +71,10 @@ class Tested:
         return ", ".join(f"{name.replace('_', ' ')} {value:.4f}" for name, value in named.items())
 
 
-def figures(accuracy: float, answers: tuple[str, Record] | None) -> dict[str, float]:
+def figures(accuracy: float, answers: Record | None) -> dict[str, float]:
     """What people judge a model by."""
-    if answers and answers[0].endswith("NumberAnswers"):
-        numbers = answers[1]
+    if answers and "squaredError" in answers:
+        numbers = {name: float(value) for name, value in answers.items()}  # NaN may come as text
         variance = numbers["squaredOffset"] - numbers["offset"]**2
         r2 = 1 - numbers["squaredError"] / variance if variance else math.nan
         return {"mean_absolute_error": numbers["error"], "r2": r2}
@@ -67,12 +84,9 @@ def figures(accuracy: float, answers: tuple[str, Record] | None) -> dict[str, fl
 class Trainer(Protocol):
     """Computes the network."""
 
-    prunes: bool  # whether it trains only the active weights
-    knows_classes: bool  # whether it can let samples of rare classes count more
-
     @property
     def samples(self) -> int | None:
-        """The number of samples, if it is known before the first round."""
+        """The number of samples, if it is known yet."""
 
     def fork(self) -> "Trainer":
         """A trainer for one run. Forks share network and data, so only one may compute at a time."""
@@ -80,17 +94,17 @@ class Trainer(Protocol):
     def rehearse(self) -> str | None:
         """Tries what it has not tried yet, so that a mistake shows before others wait. Returns what went wrong."""
 
-    def use_lots(self, path: Path, secret: bytes) -> None:
-        """Lets the samples of private runs change only in lots, or says that it cannot."""
+    def hashes(self, key: bytes) -> bytes | None:
+        """Eight bytes for each sample; None if samples cannot be recognised."""
 
-    def private_samples(self) -> int | None:
-        """The number of samples that a private run would use, if it is known."""
+    def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
+        """Prepares these samples for a private run without epsilon. Returns those that it does not leave out."""
 
-    def private_faults(self) -> Iterable[str]:
+    def scaling_fault(self) -> str | None:
         """Why the sum of updates could show single samples of this data."""
 
-    def record_fault(self) -> str | None:
-        """Why it cannot limit what each record adds, as runs with differential privacy need it."""
+    def unsupported(self, definition: Record) -> str | None:
+        """What a run asks for that this trainer cannot compute. It must not depend on the values of samples."""
 
     def prepare(self, definition: Record) -> str | None:
         """Turns raw tables into the inputs of a run. Returns what does not fit."""
@@ -101,6 +115,9 @@ class Trainer(Protocol):
     def train(self, work: Work) -> Trained: ...
 
     def test(self, parameters: Floats) -> Tested | None: ...
+
+    def test_own(self, parameters: Floats) -> Tested | None:
+        """Tests on the training data, to find swapped labels."""
 
     def finish(self, parameters: Floats) -> Arrays | None:
         """Takes the trained model. Returns its arrays if the caller has no other way to them."""

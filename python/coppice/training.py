@@ -2,8 +2,7 @@
 
 import copy
 import secrets
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Sized
-from pathlib import Path
+from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
 from typing import Any
 
 import numpy as np
@@ -14,13 +13,11 @@ from torch.utils.data import DataLoader, Dataset, IterableDataset, TensorDataset
 from coppice.anonymity import Anonymity
 from coppice.answers import answers, judged, middle
 from coppice.compact import without_cut_units
-from coppice.lots import ChangedError, Lots, content
 from coppice.randomness import Randomness
-from coppice.records import Arrays, Flags, Floats, Record
 from coppice.refused import Refused
-from coppice.rules import too_few
-from coppice.table import LEAST_PEOPLE, Table, encode
-from coppice.trainer import SUFFIXES, Tested, Trained, Work
+from coppice.samples import HashedSamples, content
+from coppice.table import Table, encode
+from coppice.trainer import NEEDS_CLASSES, SUFFIXES, Arrays, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
 
 Loss = Callable[[Any, Any], torch.Tensor]
 Step = Callable[[torch.nn.Module, Any], torch.Tensor]
@@ -131,8 +128,6 @@ def check_samples(data: Any) -> None:
 class TorchTrainer:
     """Trains with plain SGD on batches of the run's size."""
 
-    prunes = True
-
     def __init__(
             self, model: torch.nn.Module, data: Dataset[Any] | Table, loss: Loss | None,
             device: str | torch.device | None, test: Dataset[Any] | Table | None, step: Step | None = None,
@@ -163,7 +158,8 @@ class TorchTrainer:
         check_samples(self.data)
         if test is not None:
             check_samples(self.held_out)
-        self.lots: Lots | None = None
+        self.hashed = HashedSamples(data)
+        self.hides_rare_values = False
         self.anonymity: Anonymity | None = None
         self.knows_classes = self.has_many_outputs = False
         if self.table is None:
@@ -219,31 +215,18 @@ class TorchTrainer:
             self.rounded = self.pairs(table, kept)
             anonymity = Anonymity(self.rounded, kept, self.has_many_outputs)
             if len(anonymity.kept) == len(kept):
-                anonymity.usable = usable
                 return anonymity
             kept = anonymity.kept
 
-    def use_lots(self, path: Path, secret: bytes) -> None:
-        self.lots = Lots(self.data, path, secret)
+    def hashes(self, key: bytes) -> bytes | None:
+        return self.hashed.hashes(key)
 
-    def private_samples(self) -> int:
-        """Ten of them may be left out as rare. Otherwise a small site would refuse, and so reveal a rare class."""
-        if not self.lots:
-            return self.samples
-        usable = self.lots.usable()
-        return min(len(usable), len(self.anonymous(usable)) + 2 * LEAST_PEOPLE)
-
-    def anonymous(self, usable: Sequence[int]) -> Sequence[int]:
-        """Those that a private run without differential privacy may use.
-
-        Only the script understands the batches of a step.
-        """
-        if self.step:
-            return usable
-        if not self.anonymity or self.anonymity.usable != usable:
-            self.anonymity = (
-                self.round_table(self.table, usable) if self.table
-                else Anonymity(self.data, usable, self.has_many_outputs))
+    def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
+        self.hides_rare_values = True
+        if self.step:  # only the script understands its batches
+            return cohort
+        self.anonymity = (
+            self.round_table(self.table, cohort) if self.table else Anonymity(self.data, cohort, self.has_many_outputs))
         return self.anonymity.kept
 
     @torch.enable_grad()  # whatever the script has set, as for the steps
@@ -302,10 +285,10 @@ class TorchTrainer:
             outputs.register_hook(lambda gradient: gradient * weights.view(-1, *[1] * (gradient.dim() - 1)))
         return self.loss(outputs, targets)
 
-    def private_faults(self) -> Iterator[str]:
+    def scaling_fault(self) -> str | None:
         """If samples hardly differ, or have huge values, each neuron of a linear layer answers to few of them."""
         if next(value for value in self.network.tensors.values() if value.requires_grad).dim() != 2:
-            return
+            return None
         batch = self.batch(range(0, self.samples, 1 + self.samples // 1000), self.rounded or self.data)
         inputs = batch[0] if isinstance(batch, (list, tuple)) else None
         if isinstance(inputs, torch.Tensor) and inputs.is_floating_point():
@@ -315,12 +298,15 @@ class TorchTrainer:
             squares, common = float((values**2).sum()), float((values.mean(0)**2).sum()) * len(values)
             if common > MOST_COMMON * squares or squares > LARGEST_VALUE**2 * values.numel():
                 worst = int(columns[(values**2).sum(0).argmax()])
-                yield ("your data do not have mean 0 and deviation 1. As the network begins with a linear layer, sums"
-                       f" could show single samples. Scale the data, above all column {worst} (counted from 0)")
+                return ("your data do not have mean 0 and deviation 1. As the network begins with a linear layer, sums"
+                        f" could show single samples. Scale the data, above all column {worst} (counted from 0)")
+        return None
 
-    def record_fault(self) -> str | None:
+    def unsupported(self, definition: Record) -> str | None:
+        if definition["training"]["classWeights"] and not self.knows_classes:
+            return NEEDS_CLASSES
         for name, value in self.network.tensors.items():
-            if not value.requires_grad:
+            if has_epsilon(definition) and not value.requires_grad:
                 return (f"it has privacy.epsilon, whose noise would spoil the buffer {name}; use group normalisation"
                         " instead of batch normalisation, and persistent=False for constants")
         return None
@@ -328,24 +314,8 @@ class TorchTrainer:
     def arrange(self, tensors: list[Record]) -> str | None:
         return self.network.arrange(tensors)
 
-    def draw(self, work: Work) -> list[list[int]]:
-        """The samples of a round's steps: one permutation of all samples after another."""
-        count = work.steps * work.batch
-        if work.seed is None:
-            usable = self.anonymous(self.lots.use()) if self.lots else range(self.samples)
-            if self.lots and (fault := too_few(self.private_samples())):
-                raise Refused(f"Your data have changed: {fault}.", "SAMPLES")
-            drawn = [secrets.choice(usable) for _ in range(count)]
-        else:
-            first = work.round * count
-            epochs = {
-                epoch: np.random.default_rng([*work.seed, epoch]).permutation(self.samples)
-                for epoch in range(first // self.samples, (first + count) // self.samples + 1)}
-            drawn = [int(epochs[i // self.samples][i % self.samples]) for i in range(first, first + count)]
-        return [drawn[start:start + work.batch] for start in range(0, count, work.batch)]
-
     def train_records(self, work: Work, sensitivity: float) -> Trained:
-        """Sums the steps of all samples, each cut to length 1. With lots, one new sample could let 49 others in."""
+        """Sums the steps of all samples, each cut to length 1."""
         numbers, losses = np.zeros(len(self.network), np.int64), []
         active = self.network.split(torch.from_numpy(work.mask))
         randomness = Randomness(self.data, self.network.model, self.loss, self.step)
@@ -373,19 +343,9 @@ class TorchTrainer:
     def train(self, work: Work) -> Trained:
         if work.sensitivity is not None:
             return self.train_records(work, work.sensitivity)
-        if work.seed is not None or not self.lots:
-            return self.train_on(self.data, work)
-        if self.table:
-            self.anonymous(self.lots.use())
-            assert self.rounded
-            return self.train_on(self.rounded, work)
-        for remedy in (self.lots.read, self.lots.give_up):  # samples that change twice in a row are random
-            try:
-                return self.train_on(self.lots, work)
-            except ChangedError:
-                remedy()
-                self.anonymity = None
-        return self.train_on(self.lots, work)
+        trained = self.train_on((self.rounded or self.hashed) if self.hides_rare_values else self.data, work)
+        self.hashed.has_changed = False
+        return trained
 
     def train_on(self, data: Dataset[Any], work: Work) -> Trained:
         self.load(work.parameters)
@@ -394,19 +354,19 @@ class TorchTrainer:
             network, places = self.without_cut_units(work)
         network.load(work.parameters[places])
         before = network.vector()
-        batches = (self.batch(samples, data) for samples in self.draw(work))
-        if work.seed is None and self.anonymity:
+        batches = (self.batch(samples, data) for samples in work.batches)
+        if self.anonymity:
             batches = (self.anonymity.clamp(batch) for batch in batches)
         active = network.split(torch.from_numpy(work.mask[places]))
         summed, loss = self.run_steps(network, batches, work.learning_rate, active, work.class_weights)
         delta, gradients = np.zeros((2, len(self.network)), np.float32)
         delta[places], gradients[places] = network.vector() - before, joined(summed)
         self.local = self.local_buffers()
-        return Trained(delta, gradients, float(loss) / work.steps)
+        return Trained(delta, gradients, float(loss) / len(work.batches))
 
     def without_cut_units(self, work: Work) -> tuple[Network, Places]:
         """A network without the units that the mask cuts, and the places of its parameters in the whole vector."""
-        if self.small is None or self.small[0] is not work.mask:
+        if self.small is None or not np.array_equal(self.small[0], work.mask):
             inputs, _ = self.batch(range(min(2, self.samples)), self.data)
             found = without_cut_units(self.network.model, self.network.split(torch.from_numpy(work.mask)), inputs)
             if found is None:

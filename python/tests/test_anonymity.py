@@ -1,6 +1,5 @@
 """Without differential privacy, no weight belongs to a few samples, and no definition makes a script fail on one."""
 
-from pathlib import Path
 
 import pytest
 import torch
@@ -11,24 +10,25 @@ from coppice.anonymity import Anonymity
 from coppice.training import TorchTrainer
 
 
-def private(inputs: torch.Tensor, targets: torch.Tensor, directory: Path) -> TorchTrainer:
+def private(inputs: torch.Tensor, targets: torch.Tensor) -> TorchTrainer:
     trainer = TorchTrainer(torch.nn.Linear(2, 3), TensorDataset(inputs, targets), cross_entropy, "cpu", None)
-    trainer.use_lots(directory / "samples", b"secret")
+    trainer.hashes(b"secret")
+    trainer.hide_rare_values(range(len(inputs)))
     return trainer
 
 
 @pytest.mark.parametrize("people", [4, 5])
-def test_an_input_needs_five_samples(people: int, tmp_path: Path) -> None:
+def test_an_input_needs_five_samples(people: int) -> None:
     inputs = torch.stack([85.0 * (torch.arange(300) < people), torch.randn(300)], 1)
-    trainer = private(inputs, torch.arange(300) % 2, tmp_path)
-    delta = trainer.train(work(trainer.network, seed=None, steps=1, batch=2000)).delta
+    trainer = private(inputs, torch.arange(300) % 2)
+    delta = trainer.train(work(trainer.network, batches=[range(300)])).delta
     assert delta[0:6:2].any() == (people == 5)
 
 
 @pytest.mark.parametrize(("people", "used"), [(4, 56), (5, 60)])
-def test_so_does_a_class(people: int, used: int, tmp_path: Path) -> None:
-    trainer = private(torch.randn(60, 2), (torch.arange(60) < people).long(), tmp_path)
-    assert len(set(trainer.draw(work(trainer.network, seed=None, steps=1, batch=2000))[0])) == used
+def test_so_does_a_class(people: int, used: int) -> None:
+    trainer = private(torch.randn(60, 2), (torch.arange(60) < people).long())
+    assert len(trainer.hide_rare_values(range(60))) == used
 
 
 def test_the_bias_does_not_keep_what_one_hot_inputs_lose() -> None:
@@ -44,6 +44,6 @@ def test_missing_values_and_counts_to_predict_stay() -> None:
     assert anonymity.clamp([inputs, None])[0][6:].equal(inputs[6:].clamp(10, 55))
 
 
-def test_a_short_list_of_shares_does_not_find_a_class(tmp_path: Path) -> None:
-    trainer = private(torch.randn(60, 2), torch.arange(60) % 3, tmp_path)
-    assert trainer.train(work(trainer.network, seed=None, batch=100, class_weights=[1.0, 1.0])).delta.any()
+def test_a_short_list_of_shares_does_not_find_a_class() -> None:
+    trainer = private(torch.randn(60, 2), torch.arange(60) % 3)
+    assert trainer.train(work(trainer.network, class_weights=[1.0, 1.0])).delta.any()

@@ -20,7 +20,8 @@ def alone(losses: list[float], rate: float) -> Callable[..., None]:
         trainer = TorchTrainer(model, data, loss, "cpu", None)
         parameters = trainer.network.vector()
         for number in range(3):
-            trained = trainer.train(Work(number, 20, 50, rate, parameters, np.ones(len(parameters), bool), [1], False))
+            batches = np.random.default_rng(number).integers(trainer.samples, size=(20, 50)).tolist()
+            trained = trainer.train(Work(number, batches, rate, parameters, np.ones(len(parameters), bool), False))
             parameters = parameters + trained.delta
             losses.append(trained.loss or 0)
         trainer.finish(parameters)

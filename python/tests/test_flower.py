@@ -10,8 +10,7 @@ import torch
 
 import coppice
 from coppice.flower import FlowerTrainer
-from coppice.records import Arrays
-from coppice.trainer import Work
+from coppice.trainer import Arrays, Work
 
 
 class Client:
@@ -36,15 +35,15 @@ class Client:
         return 0.25, 10, {"accuracy": 0.75}
 
 
-def work(trainer: FlowerTrainer, seed: list[int] | None) -> Work:
+def work(trainer: FlowerTrainer) -> Work:
     parameters = np.concatenate([array.ravel() for array in trainer.example]).astype(np.float32)
-    return Work(2, 5, 10, 0.1, parameters, np.ones(len(parameters), bool), seed, False)
+    return Work(2, [[0] * 10] * 5, 0.1, parameters, np.ones(len(parameters), bool), False)
 
 
 def test_client_trains_as_it_does_in_flower() -> None:
     client = Client()
     trainer = FlowerTrainer(client)
-    trained = trainer.train(work(trainer, [1]))
+    trained = trainer.train(work(trainer))
     assert trained.delta[-1] == 1 and trained.loss == 0.5
     assert client.config["server_round"] == 3 and client.config["lr"] == 0.1
     tested = trainer.test(trained.delta)
@@ -54,8 +53,9 @@ def test_client_trains_as_it_does_in_flower() -> None:
 
 def test_client_with_few_samples_stays_out_of_private_rounds() -> None:
     trainer = FlowerTrainer(Client(samples=49))
+    trainer.hide_rare_values(range(100))
     with pytest.raises(coppice.Refused, match="used only 49 samples; a private run needs 50"):
-        trainer.train(work(trainer, None))
+        trainer.train(work(trainer))
 
 
 def test_arrays_must_have_the_shapes_of_the_run() -> None:
@@ -68,7 +68,7 @@ def test_arrays_must_have_the_shapes_of_the_run() -> None:
     assert trainer.arrange(tensors) is None and len(trainer.example) == 7
     client.fit = lambda arrays, config: (  # type: ignore[method-assign]
         [*arrays[:-1], arrays[-1].squeeze()], 100, {})  # as PyTorch gives counters
-    assert not trainer.train(work(trainer, [1])).delta.any()
+    assert not trainer.train(work(trainer)).delta.any()
 
 
 def test_only_clients_with_arrays_take_part() -> None:
@@ -83,10 +83,10 @@ def test_mistakes_of_a_client_do_not_become_updates() -> None:
     client = Client()
     trainer = FlowerTrainer(client)
     client.evaluate = lambda parameters, config: (0.0, 0, {})  # type: ignore[method-assign]
-    assert trainer.test(work(trainer, [1]).parameters) is None
+    assert trainer.test(work(trainer).parameters) is None
     client.fit = lambda parameters, config: (parameters[::-1], 100, {})  # type: ignore[method-assign]
     with pytest.raises(coppice.Refused, match=r"must return arrays of \[\(2, 2\), .*, but returned \[\(1,\), "):
-        trainer.train(work(trainer, [1]))
+        trainer.train(work(trainer))
 
 
 def test_what_does_not_fit_is_refused_before_joining(invitation: Path) -> None:

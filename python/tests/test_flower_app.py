@@ -17,7 +17,7 @@ from coppice.trainer import SUFFIXES, Work
 TENSORS = [
     {"layer": "0", "role": "WEIGHT", "shape": [2, 2]}, {"layer": "0", "role": "BIAS", "shape": [2]},
     *({"layer": "1", "role": role, "shape": [2]} for role in SUFFIXES)]
-ROUND = Work(2, 5, 10, 0.5, np.ones(14, np.float32), np.ones(14, bool), None, False)
+ROUND = Work(2, [[0] * 10] * 5, 0.5, np.ones(14, np.float32), np.ones(14, bool), False)
 
 
 def network() -> torch.nn.Module:

@@ -1,7 +1,6 @@
 """Raw tables, with the same cases as Java's TableCasesTest."""
 
 import json
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -29,10 +28,9 @@ def ramps(*knots: float) -> dict[str, Any]:
         "knots": knots, "means": [0.5] * (len(knots) - 1), "deviation": 1, "marks-missing": False}})
 
 
-def partner(cells: Any, directory: Path) -> TorchTrainer:
+def partner(cells: Any) -> TorchTrainer:
     table = Table({"x": cells}, np.arange(len(cells)) % 2)
     trainer = TorchTrainer(torch.nn.Linear(2, 2), table, cross_entropy, "cpu", table)
-    trainer.use_lots(directory / "samples", b"secret")
     return trainer.fork()
 
 
@@ -43,35 +41,35 @@ def test_gives_the_inputs_of_java(case: dict[str, Any], kind: Any) -> None:
     if case["private"]:
         assert encode(table, definition, range(len(table))).tolist() == case["inputs"]
     else:
-        assert OpenedRun(None, definition).predict(torch.nn.Dropout(), table).tolist() == case["inputs"]
+        assert OpenedRun(None, definition, []).predict(torch.nn.Dropout(), table).tolist() == case["inputs"]
 
 
-@pytest.mark.parametrize(("how", "is_exact"), [
-    ({"seed": None}, False), ({"seed": [1]}, True), ({"seed": None, "sensitivity": 1e6}, True)])
-def test_narrow_knots_find_nobody_in_a_private_run(how: dict[str, Any], is_exact: bool, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("sensitivity", "is_exact"), [(None, False), (None, True), (1e6, True)])
+def test_narrow_knots_find_nobody_in_a_private_run(sensitivity: float | None, is_exact: bool) -> None:
     """The two ramps differ only for the person of 31. With epsilon, the noise hides that person."""
-    trainer = partner(range(60), tmp_path)
+    trainer = partner(range(60))
     assert trainer.prepare(ramps(30.5, 31, 31.5)) is None
-    delta = trainer.train(work(trainer.network, steps=1, batch=2000, **how)).delta
+    usable = range(60) if is_exact else trainer.hide_rare_values(range(60))
+    delta = trainer.train(work(trainer.network, batches=[usable], sensitivity=sensitivity)).delta
     assert (abs(delta[0] - delta[1]) > 1e-5) == is_exact
     assert trainer.test(trainer.network.vector()).samples == 60
 
 
-def test_rows_that_wait_do_not_make_a_word_frequent(tmp_path: Path) -> None:
+def test_rows_that_wait_do_not_make_a_word_frequent() -> None:
     for new in (0, 4):
-        trainer = partner(["usual"] * 59 + ["rare"] * (1 + new), tmp_path)
+        trainer = partner(["usual"] * 59 + ["rare"] * (1 + new))
         assert trainer.prepare(run({"kind": "category", "values": ["rare"]})) is None
-        assert trainer.train(work(trainer.network, seed=None, steps=1, batch=2000)).delta[0] == 0
+        assert trainer.train(work(trainer.network, batches=[trainer.hide_rare_values(range(60))])).delta[0] == 0
 
 
-def test_the_trial_sees_no_cell(tmp_path: Path) -> None:
-    trainer, seen = partner(range(60), tmp_path), []
+def test_the_trial_sees_no_cell() -> None:
+    trainer, seen = partner(range(60)), []
     trainer.network.model.register_forward_pre_hook(lambda _, inputs: seen.extend(inputs))
     assert trainer.prepare(ramps(0, 1, 2)) is None
     assert not torch.cat(seen).any()
 
 
-def test_says_what_does_not_fit(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert "data.columns" in partner(range(60), tmp_path).prepare({"data": None})
-    assert "inputs of [2, 1]" in partner(["1,5", 2], tmp_path).prepare(ramps(0, 1))
+def test_says_what_does_not_fit(capsys: pytest.CaptureFixture[str]) -> None:
+    assert "data.columns" in partner(range(60)).prepare({"data": None})
+    assert "inputs of [2, 1]" in partner(["1,5", 2]).prepare(ramps(0, 1))
     assert "x: 1 cells, such as '1,5', are not numbers" in capsys.readouterr().out

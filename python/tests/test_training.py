@@ -29,8 +29,8 @@ def samples(count: int = 60) -> TensorDataset:
 
 def work(model: Network, **changes: object) -> Work:
     values = {
-        "round": 0, "steps": 5, "batch": 20, "learning_rate": 0.5, "parameters": model.vector(),
-        "mask": np.ones(len(model), bool), "seed": [1], "needs_gradients": True}
+        "round": 0, "batches": (np.arange(100) % 60).reshape(5, 20).tolist(), "learning_rate": 0.5,
+        "parameters": model.vector(), "mask": np.ones(len(model), bool), "needs_gradients": True}
     return Work(**{**values, **changes})  # type: ignore[arg-type]
 
 
@@ -90,16 +90,16 @@ def test_answers_are_judged_as_by_coppice_itself() -> None:
     logits = torch.tensor([-3.0, 0.2, -0.1, 0.3])  # as probabilities, they would all be class 0
     counts = {"samples": [3, 1], "predicted": [2, 2], "correct": [2, 1], "auc": 1}
     two = judge(torch.stack([-logits, logits], 1), labels, cross_entropy)
-    assert two == (0.75, ("io.coppice.schemas.ClassAnswers", counts))
+    assert two == (0.75, counts)
     binary = torch.nn.functional.binary_cross_entropy_with_logits
     assert judge(logits[:, None], labels[:, None].float(), binary) == two
     assert judge(logits.sigmoid(), labels.float(), torch.nn.functional.binary_cross_entropy) == two
     assert judge(logits.sigmoid(), labels.float(), torch.nn.functional.mse_loss) == two
 
     three = judge(torch.eye(3)[[0, 1, 2, 2]], labels, cross_entropy).answers
-    assert three and three[1] == {"samples": [3, 1, 0], "predicted": [1, 1, 2], "correct": [1, 0, 0], "auc": None}
+    assert three == {"samples": [3, 1, 0], "predicted": [1, 1, 2], "correct": [1, 0, 0], "auc": None}
     _, numbers = judge(torch.tensor([[1.0], [3.0]]), torch.tensor([[2.0], [6.0]]), torch.nn.functional.mse_loss)
-    assert numbers and numbers[1] == {"error": 2, "distance": 2, "squaredError": 5, "offset": 0, "squaredOffset": 4}
+    assert numbers == {"error": 2, "distance": 2, "squaredError": 5, "offset": 0, "squaredOffset": 4}
     pixels = judge(torch.zeros(4, 2, 3, 3), torch.zeros(4, 3, 3).long(), cross_entropy)
     assert np.isnan(pixels.accuracy) and pixels.answers is None
 
@@ -190,15 +190,6 @@ def test_rare_classes_count_more() -> None:
     assert np.allclose(found.delta, expected.delta, atol=1e-6) and not np.allclose(found.delta, plain.delta, atol=1e-3)
 
 
-def test_all_samples_are_used_before_any_comes_again() -> None:
-    trainer = TorchTrainer(network(), samples(60), cross_entropy, "cpu", None)
-    drawn = [sample for number in range(3) for batch in trainer.draw(work(trainer.network, round=number, steps=2))
-             for sample in batch]
-    assert sorted(drawn[:60]) == sorted(drawn[60:]) == list(range(60)) and drawn[:60] != drawn[60:]
-    secret = trainer.draw(work(trainer.network, seed=None))
-    assert [len(batch) for batch in secret] == [20] * 5 and secret != trainer.draw(work(trainer.network, seed=None))
-
-
 def test_training_without_cut_units_is_the_same() -> None:
     results = []
     for needs_gradients in (True, False):
@@ -216,17 +207,17 @@ def test_training_without_cut_units_is_the_same() -> None:
 
 
 def test_data_that_sums_could_show_are_found() -> None:
-    def faults(data: TensorDataset) -> list[str]:
-        return list(TorchTrainer(network(), data, cross_entropy, "cpu", None).private_faults())
+    def faults(data: TensorDataset) -> str | None:
+        return TorchTrainer(network(), data, cross_entropy, "cpu", None).scaling_fault()
 
     values, labels = samples().tensors
     assert not faults(samples())
-    assert "mean 0 and deviation 1" in faults(TensorDataset(values + 3, labels))[0]
+    assert "mean 0 and deviation 1" in faults(TensorDataset(values + 3, labels))
     assert faults(TensorDataset(values * 10, labels))
     assert not faults(TensorDataset((values > -5).float(), labels))
     values[:, 0] = 1
     values[:, 2] *= 88
-    assert "column 2 " in faults(TensorDataset(values, labels))[0]
+    assert "column 2 " in faults(TensorDataset(values, labels))
 
 
 class Visit(NamedTuple):

@@ -47,6 +47,12 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.nd4j</groupId>
+      <artifactId>protobuf</artifactId>
+      <version>${nd4j.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 
-import coppice.work
+import coppice.bridge
 
 
 def end_with_the_test():
@@ -17,11 +17,11 @@ def end_with_the_test():
     os._exit(1)
 
 
-def held(log, run, key, statement, *update):
-    if statement["round"] == int(os.environ.get("HELD_ROUND", "-1")):
+def held(number, *rest):
+    if number == int(os.environ.get("HELD_ROUND", "-1")):
         print("held", flush=True)
         threading.Event().wait()
-    return submit(log, run, key, statement, *update)
+    return work(number, *rest)
 
 
 threading.Thread(target=end_with_the_test, daemon=True).start()
@@ -30,6 +30,6 @@ if "import torch" in pathlib.Path(sys.argv[1]).read_text():  # it takes seconds
 
     torch.set_num_threads(1)  # several partners share the machine
     torch.manual_seed(1)  # for the initial weights
-submit, coppice.work.submit = coppice.work.submit, held
+work, coppice.bridge.Work = coppice.bridge.Work, held
 sys.argv = sys.argv[1:]
 runpy.run_path(sys.argv[0], run_name="__main__")

@@ -159,7 +159,11 @@ public final class Coppice implements Callable<Integer> {
         new Role(
             "Take part as a partner, and use the models",
             List.of(
-                JoinCommand.class, ResultCommand.class, PredictCommand.class, ModelCommand.class)),
+                JoinCommand.class,
+                ResultCommand.class,
+                PredictCommand.class,
+                ModelCommand.class,
+                PythonCommand.class)),
         new Role(
             "Operate a coalition",
             List.of(

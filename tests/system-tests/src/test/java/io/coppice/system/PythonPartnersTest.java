@@ -1,12 +1,15 @@
 package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.onnx.WeightsFile;
+import io.coppice.partner.PartnerNode;
+import io.coppice.partner.trainer.Nd4jTrainer;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
@@ -42,6 +45,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -53,6 +57,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.nd4j.linalg.api.ndarray.INDArray;
+import org.nd4j.linalg.factory.Nd4j;
 
 /** Partners take part with PyTorch scripts of their own, through a relay. */
 @Tag("slow")
@@ -117,8 +123,12 @@ class PythonPartnersTest {
             "pruning.reconfigure-every=2");
     Process evaluator = evaluate();
     ring.await("a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
-    ring.await("round 0 is evaluated", () -> output("operator").contains("Round 1 of 5: "));
+    ring.await(run, "round 0 is evaluated", log -> metrics(log, RoundEvaluated.class).size() == 2);
+    assertThat(output("operator")).contains("Round 1 of 5: ");
     kill(victim);
+    ring.await(
+        "its child ends",
+        () -> output("clinic-3").endsWith("start the script again to continue.\n"));
     kill(evaluator);
     evaluate(); // from the newest checkpoint, so the run must not end before
     ring.await("the evaluator is back", () -> output("operator").split("Testing the").length == 3);
@@ -202,13 +212,18 @@ class PythonPartnersTest {
     count(Map.of("ANSWERS", ANSWERS + "n\n"), "c");
     RunDefinition run = counting("relying", 2, "rounds=2", "privacy.keepers=[a, b]");
     awaitAbsence(run, "c-agent", AbsenceReason.DECLINED);
-    kill(scripts.getLast());
+    Process script = scripts.removeLast();
+    script.children().forEach(ProcessHandle::destroyForcibly);
+    assertThat(script.waitFor()).isOne();
+    assertThat(output("c"))
+        .endsWith("exit code -9: start the same script again to continue.\n")
+        .doesNotContain("Traceback");
 
     count(Map.of("ANSWERS", "y\n"), "c");
 
     finish(run);
     assertThat(output("c")).contains("Its keepers are a, b.").endsWith("counted to 2\n");
-    assertThat(directory.resolve("c/c/keeper")).doesNotExist();
+    assertThat(directory.resolve("c/c/keeper")).isEmptyDirectory();
   }
 
   @Test
@@ -288,7 +303,7 @@ class PythonPartnersTest {
     assertThat(output("a")).containsPattern("(brief.\ncounted to 1|longer.\ncounted to 3)\n$");
     assertThat(output("d")).endsWith("counted to 3\n");
     assertThat(output("a")).containsOnlyOnce("Run second is finished");
-    assertThat(directory.resolve("d/d/keeper")).isEmptyDirectory();
+    assertThat(directory.resolve("d/d/keeper")).isDirectoryNotContaining("glob:**.keys");
     ring.kafka().command(old.id(), RunAction.FINISH, "", "");
   }
 
@@ -333,7 +348,7 @@ class PythonPartnersTest {
             "rounds=3",
             "pruning.reconfigure-every=2",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
-    // Java must understand the answers that Python has written.
+    // 'coppice join' takes over the answers that a script has got.
     ring.await("north has answered", () -> output("north").contains("takes part"));
     for (String file : List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK)) {
       Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
@@ -349,6 +364,59 @@ class PythonPartnersTest {
       assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
       assertThat(log.closed()).allMatch(closed -> closed.getVoided() == 0);
     }
+  }
+
+  /** The batches are so large that each usable sample is drawn. */
+  @Test
+  void scriptTrainsWithNd4jPartnersWhileItsDataChange() throws Exception {
+    start("script", SCRIPTS.resolve("growing.py"), Map.of(), invitation("script"));
+    regression(0).save(directory.resolve("line.npz"));
+    FutureTask<PartnerNode> other = new FutureTask<>(nd4jPartner("west", 1)::start);
+    Thread.ofVirtual().start(other);
+    try (PartnerNode east = nd4jPartner("east", 2).start();
+        PartnerNode _ = other.get()) {
+      String[] settings = {
+        "rounds=2",
+        "pruning.policy=none",
+        "training.local-steps=1",
+        "training.batch=4000",
+        "training.learning-rate=0.5"
+      };
+      define("before", "line.npz", settings);
+      ring.await(
+          "the script has restarted", () -> output("script").contains("Waiting for run after"));
+      finish(define("after", "line.npz", settings));
+
+      // The script alone would get only half of the way.
+      assertThat(east.awaitParameters("after"))
+          .containsExactly(new float[] {1, -0.5f}, within(0.15f));
+      new PartnerHome("east", directory.resolve("east")).remember(PartnerHome.ANY_NETWORK, false);
+      assertThatThrownBy(() -> east.awaitParameters("after"))
+          .hasMessageContaining("is NOT verified");
+    }
+    assertThat(output("script").lines().filter(line -> line.startsWith("used ")))
+        .containsExactly("used 60 of 60", "used 60 of 60", "used 60 of 61", "used 110 of 110");
+  }
+
+  private PartnerNode.Builder nd4jPartner(String name, int seed) throws IOException {
+    return PartnerNode.builder(Path.of(invitation(name)), directory.resolve(name))
+        .trainer(regression(seed))
+        .approver(_ -> Optional.of(true));
+  }
+
+  private static Nd4jTrainer regression(int seed) {
+    Nd4jTrainer.Network line =
+        (parameters, inputs, targets, gradients) -> {
+          INDArray errors = inputs.mmul(parameters.get("weight").transpose()).subi(targets);
+          gradients.put("weight", errors.transpose().mmul(inputs).muli(2.0 / inputs.rows()));
+          return errors.mul(errors).meanNumber().doubleValue();
+        };
+    INDArray rows = Nd4j.randn(seed + 1, new long[] {200, 2});
+    return new Nd4jTrainer(
+        Map.of("weight", Nd4j.zeros(1, 2)),
+        line,
+        rows,
+        rows.mmul(Nd4j.createFromArray(new float[][] {{1}, {-0.5f}})));
   }
 
   private void digits(String partner, int tenth) throws IOException {
@@ -477,6 +545,9 @@ class PythonPartnersTest {
             .redirectErrorStream(true)
             .redirectOutput(
                 ProcessBuilder.Redirect.appendTo(directory.resolve(name + ".log").toFile()));
+    builder
+        .environment()
+        .put("COPPICE_JAVA_OPTS", "-XX:TieredStopAtLevel=1"); // these runs are short
     builder.environment().putAll(environment);
     Process process = builder.start();
     try (OutputStream answers = process.getOutputStream()) {

@@ -1,6 +1,7 @@
 package io.coppice.run.relay;
 
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.keys.KeyFile;
@@ -52,6 +53,15 @@ public record Membership(
         Optional.ofNullable(properties.get(PROXY)));
   }
 
+  /** Reads a file with {@link #lines}. The path of the key may be relative to it. */
+  public static Membership read(Path file) {
+    ClientConfigFile config = ClientConfigFile.read(file);
+    String address = config.kafka().getOrDefault("bootstrap.servers", "");
+    Membership found = of(config.cluster(address, address, ClusterConfig.DEFAULT_TOPIC_PREFIX));
+    return new Membership(
+        address, found.partner, file.resolveSibling(found.keyFile), found.certificate, found.proxy);
+  }
+
   /** The inverse of {@link #of}. */
   public ClusterConfig cluster() {
     return new ClusterConfig(
@@ -68,7 +78,7 @@ public record Membership(
     return properties;
   }
 
-  /** The lines of a file for {@code --command-config}, which Python reads, too. */
+  /** The lines of a file for {@code --command-config}. */
   public String lines() {
     StringBuilder lines = new StringBuilder("bootstrap.servers=" + address + "\n");
     properties().forEach((key, value) -> lines.append(key).append('=').append(value).append('\n'));

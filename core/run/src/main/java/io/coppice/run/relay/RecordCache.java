@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Large values of records on a partner's disk, in files named by their SHA-256. The relay's index
  * still says what the log holds, so the cache stays right after a restore, archiving or compaction.
- * Processes share it without locks, also with Python: a damaged file counts as missing.
+ * Processes share it without locks: a damaged file counts as missing.
  */
 final class RecordCache {
 

@@ -1,0 +1,62 @@
+package io.coppice.console;
+
+import io.coppice.console.common.PlainWriter;
+import io.coppice.console.common.Subcommand;
+import io.coppice.console.join.TerminalApprover;
+import io.coppice.partner.python.Pipe;
+import io.coppice.partner.python.ScriptPartner;
+import io.coppice.partner.python.ScriptReader;
+import java.io.File;
+import java.io.FileInputStream;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.PrintWriter;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code coppice python}: the child process of the Python package. */
+@Command(name = "python", hidden = true, mixinStandardHelpOptions = true)
+final class PythonCommand extends Subcommand {
+  @Parameters(index = "0", paramLabel = "IN")
+  private File fromScript;
+
+  @Parameters(index = "1", paramLabel = "OUT")
+  private File toScript;
+
+  @Override
+  protected void execute() throws IOException, InterruptedException {
+    // Workers that the script has forked may keep the pipe open after its end.
+    var _ =
+        ProcessHandle.current()
+            .parent()
+            .map(script -> script.onExit().thenRun(this::endWithScript));
+    Pipe pipe =
+        new Pipe(
+            new FileInputStream(fromScript),
+            new FileOutputStream(toScript, true),
+            this::endWithScript);
+    PlainWriter screen = new PlainWriter(new PrintWriter(pipe.screen()));
+    try {
+      for (Pipe.Message task = pipe.open(); ; task = pipe.nextTask()) {
+        if (task.type().equals("join")) {
+          ScriptPartner partner = new ScriptPartner(pipe, task, screen);
+          LogFile.open(partner.home().file("coppice.log"));
+          partner.takePart(new TerminalApprover(pipe.keyboard(), screen));
+        } else {
+          new ScriptReader(pipe, task, screen).answer();
+        }
+      }
+    } catch (RuntimeException | OutOfMemoryError e) {
+      LogFile.record(e);
+      pipe.fail(e);
+      failed = true;
+    }
+  }
+
+  /** Ends at once, so that a restarted script finds the directory free. */
+  private synchronized void endWithScript() {
+    err.println(
+        "The Python script has ended, so Coppice ends too: start the script again to continue.");
+    Runtime.getRuntime().halt(FAILED);
+  }
+}

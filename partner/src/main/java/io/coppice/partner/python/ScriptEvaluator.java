@@ -1,0 +1,105 @@
+package io.coppice.partner.python;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.partner.trainer.VerifiedWeights;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.IgnoredLog;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.RunRecords;
+import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.RunFollower;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.EvaluationMode;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.Topic;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+
+/** {@code coppice.evaluate}: tests the models of a run with the operator's script. */
+final class ScriptEvaluator implements RunFollower.Listener {
+  /** In the log, the figures of the operator's test set have this name. */
+  private static final String NAME = "evaluator";
+
+  private final Log log;
+  private final RunDefinition run;
+  private final ScriptTrainer script;
+  private final Set<Integer> evaluated = new HashSet<>();
+
+  ScriptEvaluator(Log log, RunDefinition run, ScriptTrainer script) {
+    this.log = log;
+    this.run = run;
+    this.script = script;
+  }
+
+  /** Refuses runs that somebody else evaluates. */
+  static void check(RunDefinition run) {
+    if (run.isComputable() || !run.algorithm().trainsNetwork()) {
+      throw UserError.badInput(
+          "Coppice can compute the network of run %s, so 'coppice host' evaluates it: start that with --test-data.",
+          run.id());
+    }
+    if (run.definition().getEvaluation().getMode() == EvaluationMode.FEDERATED) {
+      throw UserError.badInput(
+          "In run %s, each agent evaluates on its own data; define it with evaluation.mode=central.",
+          run.id());
+    }
+  }
+
+  /** Returns the last model, when it is evaluated. */
+  RunModel follow(PrintWriter out) {
+    log.checkNotArchived(run);
+    script.prepare(run.definition(), false);
+    RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());
+    log.read(run, Topic.METRICS, run.since(), entry -> records.metric(entry).ifPresent(this::note));
+    try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
+      out.println("Testing the models of run " + run.id() + ".");
+      while (true) {
+        follower.poll(Duration.ofSeconds(1));
+        RunState state = follower.state();
+        if (state.isOver() && state.closedRounds() == 0) {
+          throw VerifiedWeights.noModel(run);
+        }
+        if (follower.fold().hasModel()) { // also the checkpoint that it starts from
+          RunModel model = follower.fold().model();
+          boolean isLast = state.isOver() && model.round() == state.lastClosedRound();
+          if (isLast || run.isEvaluated(model.round())) {
+            evaluate(model.round(), model.mask(), model.parameters());
+          }
+          if (isLast && model.maskVersion() == run.maskVersionIn(model.nextRound())) {
+            return model;
+          }
+        }
+      }
+    }
+  }
+
+  @Override
+  public void folded(FoldedRound round) {
+    if (round.round() == 0) {
+      evaluate(-1, round.mask(), round.before());
+    }
+    if (run.isEvaluated(round.round())) {
+      evaluate(round.round(), round.mask(), round.after());
+    }
+  }
+
+  private void note(MetricEntry metric) {
+    if (metric.getEvent() instanceof RoundEvaluated done && done.getEvaluator().equals(NAME)) {
+      evaluated.add(done.getRound());
+    }
+  }
+
+  private void evaluate(int round, Mask mask, float[] parameters) {
+    if (evaluated.add(round)) {
+      script
+          .test(run.id(), round, mask, parameters, NAME)
+          .ifPresent(figures -> log.tell(run.id(), figures));
+    }
+  }
+}

@@ -1,0 +1,91 @@
+package io.coppice.partner.python;
+
+import io.coppice.consent.PartnerHome;
+import io.coppice.partner.Approver;
+import io.coppice.partner.PartnerEvent;
+import io.coppice.partner.PartnerNode;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.relay.Invitation;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.interfaces.EdECPrivateKey;
+import java.util.Optional;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+
+/** {@code coppice.join}: a partner whose trainer is a Python script. */
+public final class ScriptPartner {
+  private final Pipe pipe;
+  private final Pipe.Message options;
+  private final PrintWriter out;
+  private final Path invitation;
+  private final PartnerHome home;
+
+  public ScriptPartner(Pipe pipe, Pipe.Message options, PrintWriter out) {
+    this.pipe = pipe;
+    this.options = options;
+    this.out = out;
+    invitation = Path.of(options.text("invitation").orElseThrow());
+    String name = Invitation.read(invitation).partner();
+    home = new PartnerHome(name, Path.of(options.text("directory").orElse(name)));
+    home.checkVersion();
+  }
+
+  public PartnerHome home() {
+    return home;
+  }
+
+  /** Takes part until the script has its weights, and no run needs it. */
+  public void takePart(Approver approver) throws InterruptedException {
+    Optional<String> wanted = options.text("run");
+    ScriptTrainer trainer = new ScriptTrainer(pipe, out, () -> hashKey(home.key()), wanted);
+    PartnerNode.Builder builder =
+        PartnerNode.builder(invitation, home.directory())
+            .trainer(trainer)
+            .openRuns(options.fields().path("openRuns").asBoolean())
+            .approver(approver)
+            .listener(this::print);
+    options.text("proxy").ifPresent(builder::proxy);
+    options.text("maxEpsilon").ifPresent(builder::maxEpsilon);
+    try (PartnerNode node = builder.start()) {
+      pipe.askInBackground();
+      out.println("Waiting for " + wanted.map(id -> "run " + id).orElse("a run") + ".");
+      node.awaitParameters(wanted, (run, weights) -> handOver(trainer.run(run), weights));
+    }
+  }
+
+  private void handOver(RunDefinition run, float[] weights) {
+    out.println("Run " + run.id() + " is finished.");
+    if (!ScriptReader.odds(run).isEmpty()) {
+      out.printf(
+          "The model of run %s favours rare classes. For true probabilities, use coppice.open('%s', '%1$s').probabilities(logits).%n",
+          run.id(), home.directory());
+    }
+    pipe.sendWeights(run.id(), weights);
+  }
+
+  private void print(PartnerEvent event) {
+    switch (event) {
+      case PartnerEvent.Training(String run) ->
+          out.printf("%s takes part in run %s.%n", home.partner(), run);
+      case PartnerEvent.Joined _, PartnerEvent.Finished _ -> {}
+      default -> out.println(Pipe.withArgumentNames(event.text()));
+    }
+  }
+
+  /** The key of the samples' hashes. The script never sees the partner's own key. */
+  static byte[] hashKey(KeyPair partner) {
+    try {
+      Mac mac = Mac.getInstance("HmacSHA256");
+      mac.init(
+          new SecretKeySpec(
+              ((EdECPrivateKey) partner.getPrivate()).getBytes().orElseThrow(), "HmacSHA256"));
+      return mac.doFinal("coppice.Samples".getBytes(StandardCharsets.US_ASCII));
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+}

@@ -1,0 +1,179 @@
+package io.coppice.partner.python;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.util.RawValue;
+import io.coppice.audit.Lineage;
+import io.coppice.audit.Violation;
+import io.coppice.audit.bundle.BundleEvidence;
+import io.coppice.consent.PartnerHome;
+import io.coppice.partner.models.Provenance;
+import io.coppice.partner.trainer.VerifiedWeights;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.log.EvidenceSource;
+import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
+import io.coppice.run.relay.Membership;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.Topic;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import org.apache.avro.specific.SpecificRecord;
+
+/** {@code coppice.open} and {@code coppice.evaluate}: one run of a bundle, or behind a relay. */
+public final class ScriptReader {
+  private final Pipe pipe;
+  private final Pipe.Message task;
+  private final PrintWriter out;
+  private final Path directory;
+
+  /** Empty for a bundle. */
+  private final Optional<Membership> member;
+
+  private final Optional<Log> log;
+
+  public ScriptReader(Pipe pipe, Pipe.Message task, PrintWriter out) {
+    this.pipe = pipe;
+    this.task = task;
+    this.out = out;
+    directory = Path.of(task.text("directory").orElseThrow());
+    Path properties = directory.resolve("relay.properties");
+    if (Files.exists(directory.resolve("manifest.json"))) {
+      member = Optional.empty();
+    } else if (Files.exists(properties)) {
+      member = Optional.of(Membership.read(properties));
+    } else {
+      throw UserError.badInput(
+          "%s is neither the directory of a partner or of 'coppice host', nor a bundle. For the log of a demo,"
+              + " make a bundle first: coppice audit export --dir %1$s --out evidence",
+          directory);
+    }
+    log = member.map(own -> Log.of(own.cluster()));
+  }
+
+  /** Does the task, and sends its result. */
+  public void answer() throws InterruptedException {
+    try (EvidenceSource source =
+        log.isPresent() ? new KafkaEvidence(log.get()) : BundleEvidence.open(directory)) {
+      RunDefinition run = find(source);
+      switch (task.type()) {
+        case "open" ->
+            pipe.send(
+                Pipe.message("run")
+                    .putRawValue("definition", Pipe.json(run.definition()))
+                    .putPOJO("odds", odds(run)));
+        case "events" ->
+            pipe.send(Pipe.message("events").putPOJO("events", wantedEvents(source, run)));
+        case "load" -> pipe.sendWeights(run.id(), load(source, run));
+        case "evaluate" -> evaluate(run);
+        default -> throw UserError.badInput("There is no task '%s'.", task.type());
+      }
+    }
+  }
+
+  /** The factors on a model's odds. With noise, clipping has undone most of the class weights. */
+  static List<Double> odds(RunDefinition run) {
+    return run.hasDifferentialPrivacy() ? List.of() : run.classWeights();
+  }
+
+  private RunDefinition find(EvidenceSource source) {
+    Optional<RunDefinition> found = source.find(task.text("run"));
+    if (found.isPresent()) {
+      return found.get();
+    }
+    List<String> ids = source.runs().stream().map(RunDefinition::id).toList();
+    throw ids.isEmpty()
+        ? UserError.badInput("%s has no run yet.", directory)
+        : UserError.badInput(
+            "%s has no run %s; it has %s.",
+            directory, task.text("run").orElseThrow(), String.join(", ", ids));
+  }
+
+  private List<RawValue> wantedEvents(EvidenceSource source, RunDefinition run) {
+    Topic topic = Topic.valueOf(task.text("topic").orElseThrow().toUpperCase(Locale.ROOT));
+    return events(source, run, topic, task.text("kind").orElseThrow()).stream()
+        .map(Pipe::json)
+        .toList();
+  }
+
+  private static List<SpecificRecord> events(
+      EvidenceSource source, RunDefinition run, Topic topic, String kind) {
+    List<SpecificRecord> events = new ArrayList<>();
+    source.forEach(
+        run,
+        topic,
+        SpecificRecord.class,
+        (_, value) ->
+            events.add(
+                switch (value) {
+                  case LedgerEntry entry -> (SpecificRecord) entry.getEvent();
+                  case MetricEntry entry -> (SpecificRecord) entry.getEvent();
+                  case MaskPublished mask ->
+                      MaskPublished.newBuilder(mask)
+                          .setLayers(List.of())
+                          .build(); // bitmaps are large
+                  default -> value;
+                }));
+    return events.stream().filter(event -> event.getSchema().getName().equals(kind)).toList();
+  }
+
+  private float[] load(EvidenceSource source, RunDefinition run) throws InterruptedException {
+    log.ifPresent(open -> open.checkNotArchived(run));
+    boolean isOver = !events(source, run, Topic.ROUNDS, "RunFinished").isEmpty();
+    int newest = run.firstRound() - 1 + events(source, run, Topic.ROUNDS, "RoundClosed").size();
+    if (isOver && newest < 0) {
+      throw VerifiedWeights.noModel(run);
+    }
+    JsonNode after = task.fields().path("after");
+    int round = after.asInt(newest);
+    if (round < -1 || round > newest) {
+      throw UserError.badInput(
+          "Run %s has no model after round %d; the newest is after %d.", run.id(), round, newest);
+    }
+    try {
+      return weights(source, run, round);
+    } catch (Violation e) {
+      if (isOver || after.isNumber() || round < 0) {
+        throw VerifiedWeights.unverified(run, e.getMessage());
+      }
+      out.printf("Round %d cannot be verified yet, so you get the weights before it.%n", round);
+      return weights(source, run, round - 1);
+    }
+  }
+
+  private float[] weights(EvidenceSource source, RunDefinition run, int round)
+      throws InterruptedException {
+    Optional<PartnerHome> home =
+        member
+            .map(own -> new PartnerHome(own.partner(), directory))
+            .filter(own -> Files.exists(own.keyFile()));
+    if (home.isPresent()) {
+      return VerifiedWeights.of(
+          new Provenance(home.get(), log.orElseThrow()), run, round, out::println);
+    }
+    RunModel model =
+        Lineage.replay(source, run, round, Optional.empty(), Lineage.Updates.ALL, 1).model();
+    return model.mask().appliedTo(model.parameters());
+  }
+
+  private void evaluate(RunDefinition run) {
+    ScriptEvaluator.check(run);
+    Log live =
+        log.orElseThrow(
+            () ->
+                UserError.badInput(
+                    "%s is a bundle; give the directory of 'coppice host'.", directory));
+    ScriptTrainer script = new ScriptTrainer(pipe, out, () -> new byte[0], Optional.of(run.id()));
+    RunModel last = new ScriptEvaluator(live, run, script).follow(out);
+    out.println("Run " + run.id() + " is finished.");
+    pipe.sendWeights(run.id(), last.mask().appliedTo(last.parameters()));
+  }
+}

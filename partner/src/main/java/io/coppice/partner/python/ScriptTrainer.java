@@ -1,0 +1,197 @@
+package io.coppice.partner.python;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.learning.training.Metrics;
+import io.coppice.learning.training.NumberMetrics;
+import io.coppice.partner.trainer.Tester;
+import io.coppice.partner.trainer.Trainer;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.TrainingRun;
+import java.io.PrintWriter;
+import java.nio.ByteOrder;
+import java.util.ConcurrentModificationException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/** Lets the Python script compute. Its counterpart is bridge.py. */
+final class ScriptTrainer implements Trainer, Tester {
+  private final Pipe pipe;
+  private final PrintWriter out;
+  private final Supplier<byte[]> hashKey;
+  private final Optional<String> wanted;
+  private final Map<String, RunDefinition> runs = new ConcurrentHashMap<>();
+
+  ScriptTrainer(Pipe pipe, PrintWriter out, Supplier<byte[]> hashKey, Optional<String> wanted) {
+    this.pipe = pipe;
+    this.out = out;
+    this.hashKey = hashKey;
+    this.wanted = wanted;
+  }
+
+  @Override
+  public void prepare(TrainingRun run) {
+    if (run.getPrivacy() == null && !wanted.map(run.getRunId()::equals).orElse(true)) {
+      throw new RefusedException(
+          AbsenceReason.PRIVACY,
+          "Run %s is open, and your script wants only run %s.",
+          run.getRunId(),
+          wanted.get());
+    }
+    prepare(run, true);
+  }
+
+  /**
+   * @param trains false if the script only tests the run's models
+   */
+  void prepare(TrainingRun run, boolean trains) {
+    call(
+        about("prepare", run.getRunId())
+            .put("trains", trains)
+            .putRawValue("definition", Pipe.json(run)));
+    runs.put(run.getRunId(), RunDefinition.of(run, 0));
+  }
+
+  /** A run that was prepared. */
+  RunDefinition run(String id) {
+    return runs.get(id);
+  }
+
+  @Override
+  public int sampleCount() {
+    return call(Pipe.message("count")).fields().path("count").asInt();
+  }
+
+  @Override
+  public Optional<long[]> sampleHashes() {
+    return call(Pipe.message("hashes"), hashKey.get()).arrays().stream()
+        .findFirst()
+        .map(
+            sent -> {
+              long[] hashes = new long[sent.remaining() / Long.BYTES];
+              sent.order(ByteOrder.BIG_ENDIAN).asLongBuffer().get(hashes);
+              return hashes;
+            });
+  }
+
+  @Override
+  public int[] usable(String runId, int[] cohort) {
+    JsonNode reply = call(about("usable", runId).putPOJO("cohort", cohort)).fields();
+    return Pipe.JSON.convertValue(reply.get("usable"), int[].class);
+  }
+
+  @Override
+  public Update train(Round round) {
+    return train(round, about("train", round.runId()));
+  }
+
+  @Override
+  public long[] clippedSum(Round round, double sensitivity) {
+    float[] sum =
+        train(round, about("train", round.runId()).put("sensitivity", sensitivity)).delta();
+    return IntStream.range(0, sum.length).mapToLong(i -> (long) sum[i]).toArray();
+  }
+
+  private Update train(Round round, ObjectNode call) {
+    call.put("round", round.number())
+        .put("learningRate", round.learningRate())
+        .put("needsGradients", round.needsGradients())
+        .putPOJO("batches", round.batches())
+        .putPOJO("classWeights", round.classWeights());
+    Pipe.Message reply = call(call, Pipe.bytes(round.parameters()), Pipe.bytes(round.mask()));
+    JsonNode loss = reply.fields().path("loss");
+    out.printf(
+        "%s: %s%.0f%% of the weights (%s)%n",
+        title(round.runId(), round.number()),
+        loss.isNumber() ? "loss " + Figures.decimals(loss.asDouble(), 4) + ", " : "",
+        100 * Mask.ofNonZero(runs.get(round.runId()).layout(), round.mask()).density(),
+        round.runId());
+    return new Update(reply.floats(0), reply.floats(1), loss.asDouble());
+  }
+
+  @Override
+  public Optional<RoundEvaluated> test(
+      String runId, int round, Mask mask, float[] parameters, String evaluator) {
+    long start = System.nanoTime();
+    JsonNode reply = call(about("test", runId), Pipe.bytes(mask.appliedTo(parameters))).fields();
+    if (!reply.has("samples")) {
+      return Optional.empty();
+    }
+    out.println(title(runId, round) + ": " + reply.path("text").asText());
+    return Optional.of(
+        RoundEvaluated.newBuilder()
+            .setRound(round)
+            .setEvaluator(evaluator)
+            .setSamples(reply.path("samples").asInt())
+            .setAccuracy(reply.path("accuracy").asDouble())
+            .setLoss(reply.path("loss").asDouble())
+            .setDensity(mask.density())
+            .setSeconds(ClientUpdate.secondsSince(start))
+            .setAnswers(metrics(reply.path("answers")).map(EvaluationRecords::toLog).orElse(null))
+            .build());
+  }
+
+  @Override
+  public Optional<ClassMetrics> testOwn(String runId, RunModel model) {
+    byte[] parameters = Pipe.bytes(model.mask().appliedTo(model.parameters()));
+    return metrics(call(about("testOwn", runId), parameters).fields().path("answers"))
+        .filter(ClassMetrics.class::isInstance)
+        .map(ClassMetrics.class::cast);
+  }
+
+  private static Optional<Metrics> metrics(JsonNode answers) {
+    if (!answers.isObject()) {
+      return Optional.empty();
+    }
+    if (!answers.has("correct")) {
+      return Optional.of(Pipe.JSON.convertValue(answers, NumberMetrics.class));
+    }
+    Function<String, List<Integer>> counts =
+        name -> List.of(Pipe.JSON.convertValue(answers.get(name), Integer[].class));
+    JsonNode auc = answers.path("auc");
+    return Optional.of(
+        new ClassMetrics(
+            counts.apply("samples"),
+            counts.apply("predicted"),
+            counts.apply("correct"),
+            auc.isNumber() ? OptionalDouble.of(auc.asDouble()) : OptionalDouble.empty()));
+  }
+
+  private String title(String runId, int round) {
+    return round < 0
+        ? "Before round 1"
+        : "Round %d of %d".formatted(round + 1, runs.get(runId).lastRound() + 1);
+  }
+
+  private static ObjectNode about(String type, String runId) {
+    return Pipe.message(type).put("run", runId);
+  }
+
+  private Pipe.Message call(ObjectNode fields, byte[]... arrays) {
+    Pipe.Message reply = pipe.call(fields, arrays);
+    if (reply.fields().has("changed")) {
+      throw new ConcurrentModificationException("Your samples keep changing.");
+    }
+    Optional<String> refusal = reply.text("refused");
+    if (refusal.isPresent()) {
+      throw new RefusedException(
+          AbsenceReason.valueOf(reply.text("reason").orElseThrow()), "%s", refusal.get());
+    }
+    return reply;
+  }
+}

@@ -1,0 +1,44 @@
+"""The script's side of the pipe. PythonPartnersTest takes part in real runs."""
+
+import os
+from pathlib import Path
+
+import pytest
+import torch
+from test_training import cross_entropy, samples
+
+import coppice
+from coppice.bridge import prepared
+from coppice.terminal import read_answer
+from coppice.training import TorchTrainer
+
+
+@pytest.mark.parametrize("nobody", [EOFError, NotImplementedError])  # a script without a terminal, and a notebook
+def test_questions_need_a_person(nobody: type[Exception], monkeypatch: pytest.MonkeyPatch) -> None:
+    def ask() -> str:
+        raise nobody
+
+    monkeypatch.setattr("builtins.input", ask)
+    assert read_answer(lambda: True) is None
+
+
+def test_withdrawn_question_leaves_the_input_to_the_next(monkeypatch: pytest.MonkeyPatch) -> None:
+    read, write = os.pipe()
+    with os.fdopen(read) as terminal, os.fdopen(write, "wb", 0) as keyboard:
+        monkeypatch.setattr("sys.stdin", terminal)
+        monkeypatch.setattr("sys.__stdin__", terminal)
+        keyboard.write(b"\ny\n")
+        assert [read_answer(lambda: False), read_answer(lambda: True), read_answer(lambda: True)] == [None, "", "y"]
+
+
+def test_another_network_is_refused() -> None:
+    trainer = TorchTrainer(torch.nn.Linear(4, 3, bias=False), samples(), cross_entropy, "cpu", None)
+    run = {"runId": "tumours", "model": {"tensors": [{"layer": "weight", "role": "WEIGHT", "shape": [2, 4]}]}}
+    with pytest.raises(coppice.Refused, match=r"not the network of run tumours: weight is \[2, 4\] in its network"):
+        prepared(trainer, run, trains=False)
+
+
+def test_another_build_is_refused(bundle: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("coppice.child.PROTOCOL", 0)
+    with pytest.raises(coppice.Refused, match="does not fit this build of Coppice"):
+        coppice.open(bundle)
