@@ -10,38 +10,84 @@ over all requests of: its time, divided by the quiet median of its kind.
 import argparse
 import base64
 import contextlib
+import hashlib
 import http.client
 import itertools
+import json
 import multiprocessing
 import os
 import pathlib
 import socket
 import ssl
 import statistics
+import struct
 import subprocess
 import tempfile
 import threading
 import time
 import uuid
 
-from coppice.partner import Invitation, Partner
-from coppice.reading import RelayedLog
-from coppice.relay import END, packed
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 HOME = pathlib.Path(__file__).resolve().parents[2]
 TLS = ssl.create_default_context()
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
-KINDS = ("offsets", "records", "write", "connect")
+KINDS = ("offsets", "index", "write", "connect")
+END = 2**63 - 1  # the time whose offset is the end of a partition
+RUN = "attacked"
+
+
+def sized(length_format, data):
+    return struct.pack(length_format, len(data)) + data
+
+
+def avro_number(number):
+    rest, data = 2 * number, b""
+    while rest > 127:
+        rest, data = rest >> 7, data + bytes([rest & 127 | 128])
+    return data + bytes([rest])
+
+
+def avro_text(text):
+    return avro_number(len(text)) + text.encode("ascii")
+
+
+def redeem(coppice, name):
+    """Lets 'coppice join' make a partner's key and redeem its invitation."""
+    command = [coppice, "join", f"{name}.invitation", "--data", HOME / "data/breast-cancer/breast-cancer.csv"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as join:
+        while join.poll() is None and not pathlib.Path(name, "relay.properties").exists():
+            time.sleep(0.1)
+        join.kill()
 
 
 class Client:
     """A partner that has logged in, or somebody who acts in its name."""
 
-    def __init__(self, log, run, port, source):
-        self.port, self.source, self.name = port, (source, 0), log.relay.partner
-        self.headers = {"Authorization": "Bearer " + log.relay.token}
-        self.run, self.metrics, self.schema = run.id, run.place("metrics"), log.own_schema("metrics")
-        self.runs = run.place("runs")
+    def __init__(self, name, port, source):
+        self.port, self.source, self.name, self.headers = port, (source, 0), name, {}
+        self.headers["Authorization"] = "Bearer " + self.log_in()
+        partitions = int(dict(line.split() for line in self.text("GET", "/v1/log").splitlines())["runs"])
+        self.runs, = (
+            f"runs-{i}" for i in range(partitions)
+            if not self.text("GET", f"/v1/offsets?at=runs-{i}&since={END}").endswith("@0"))
+        self.metrics = self.runs.replace("runs", "metrics")
+        schema_id, schema = self.text("GET", "/v1/schemas/metrics").split("\n", 1)
+        events = [event["name"] for event in json.loads(schema)["fields"][1]["type"]]
+        self.present = struct.pack(">bi", 0, int(schema_id)) + avro_text(RUN) + avro_number(events.index("AgentPresent"))
+
+    def log_in(self):
+        challenge = self.text("GET", "/v1/challenge")
+        words = "coppice.RelayLogin", f"https://localhost:{self.port}", self.name, challenge
+        key = load_pem_private_key(pathlib.Path(self.name, "partner.pem").read_bytes(), None)
+        signature = key.sign(hashlib.sha256(b"".join(sized(">q", word.encode()) for word in words)).digest())
+        return self.text("POST", "/v1/login", f"{self.name}\n{challenge}\n{base64.b64encode(signature).decode()}")
+
+    def text(self, *request):
+        with contextlib.closing(self.connect()) as connection:
+            status, answer = self.ask(connection, *request)
+        assert status == 200, answer
+        return answer.decode()
 
     def connect(self):
         return http.client.HTTPSConnection("127.0.0.1", self.port, context=TLS, timeout=30, source_address=self.source)
@@ -52,8 +98,8 @@ class Client:
         return answer.status, answer.read()
 
     def write(self, connection, text, **headers):
-        event = ("io.coppice.schemas.AgentPresent", {"agentId": self.name, "version": text})
-        body = packed(self.metrics, self.run, self.schema.encode({"runId": self.run, "event": event}))
+        value = self.present + avro_text(self.name) + avro_text(text)
+        body = sized(">H", self.metrics.encode()) + sized(">i", RUN.encode()) + sized(">i", value)
         return self.ask(connection, "POST", f"/v1/writes/{uuid.uuid4()}?parts=1", body, **headers)
 
     def leave_open(self, begun):
@@ -67,6 +113,7 @@ def attacks(evil):
     """By name: threads, and what each one repeats. A connection that is returned stays open."""
     token = f"Authorization: {evil.headers['Authorization']}\r\n"
     login = f"{evil.name}\n1.2.3\n{base64.b64encode(bytes(64)).decode()}"
+    values = "/v1/values?skip=0&at=checkpoints-0@0"  # a shard of the first checkpoint
     return {
         "headers": (4, lambda c: evil.leave_open("POST /v1/login HTTP/1.1\r\nX: " + "y" * 340_000)),
         "short-headers": (4, lambda c: evil.leave_open("POST /v1/login HTTP/1.1\r\nX: " + "y" * 8000)),
@@ -74,7 +121,7 @@ def attacks(evil):
         "handshakes": (32, lambda c: evil.leave_open("").close()),
         "logins": (32, lambda c: evil.ask(c, "POST", "/v1/login", login, Authorization="")),
         "log-filler": (4, lambda c: evil.ask(c, "POST", "/v1/login?" + "a" * 100_000, "\0\nx\ny", Authorization="")),
-        "blocked-readers": (300, lambda c: evil.ask(c, "GET", "/v1/records?from=updates-0@0&wait=0")),
+        "blocked-readers": (300, lambda c: evil.ask(c, "GET", "/v1/index?from=updates-0@0&wait=0")),
         "requests": (32, lambda c: evil.ask(c, "GET", "/v1/partners")),
         "connections": (32, lambda c: (evil.ask(c, "GET", "/v1/log"), c.close())),
         "writes": (32, lambda c: evil.write(c, str(uuid.uuid4()))),
@@ -82,9 +129,9 @@ def attacks(evil):
         "large-writes": (8, lambda c: evil.write(c, "y" * 800_000)),
         "large-indexes": (32, lambda c: evil.ask(c, "GET", f"/v1/index?from={evil.metrics}@0&wait=0")),
         "blocked-values": (300, lambda c: evil.ask(c, "GET", "/v1/values?at=updates-0@0&skip=0")),
-        "large-reads": (8, lambda c: evil.ask(c, "GET", f"/v1/records?from={evil.metrics}@0&wait=0")),
+        "large-reads": (8, lambda c: evil.ask(c, "GET", values)),
         "unread-answers": (4, lambda c: evil.leave_open(
-            f"GET /v1/records?from={evil.metrics}@0&wait=0 HTTP/1.1\r\n{token}\r\n")),
+            f"GET {values} HTTP/1.1\r\n{token}\r\n")),
         "bodies": (4, lambda c: evil.leave_open(
             f"PUT /v1/writes/a/0 HTTP/1.1\r\n{token}Content-Length: 900000\r\n\r\n" + "y" * 800_000)),
     }
@@ -123,11 +170,11 @@ def measure(partners, seconds, pause=0.05):
             try:
                 if kind == "offsets":
                     status, _ = partner.ask(kept, "GET", f"/v1/offsets?at=rounds-0&since={END}")
-                elif kind == "records":
-                    status, _ = partner.ask(kept, "GET", f"/v1/records?from={partner.runs}@0&wait=0")
+                elif kind == "index":
+                    status, _ = partner.ask(kept, "GET", f"/v1/index?from={partner.runs}@0&wait=0")
                 elif kind == "write":
                     status, _ = partner.write(kept, "honest")
-                else:  # as older Python partners do for each request
+                else:
                     with contextlib.closing(partner.connect()) as fresh:
                         status, _ = partner.ask(fresh, "GET", "/v1/log")
             except (OSError, http.client.HTTPException):
@@ -168,13 +215,13 @@ def main():
             next(line for line in host.stdout if line.startswith("Ctrl-C"))
             names = ["a", "b", "c", "d", "evil"]
             subprocess.run([options.coppice, "invite", *names], check=True, stdout=subprocess.DEVNULL)
-            logs = [Partner(Invitation.read(name + ".invitation"), None).connect("") for name in names]
+            for name in names:
+                redeem(options.coppice, name)
             subprocess.run(
-                [options.coppice, "run", "start", "--model", "mlp", "--data", HOME / "data/mnist"],
+                [options.coppice, "run", "start", "--run", RUN, "--model", "mlp", "--data", HOME / "data/mnist"],
                 check=True, stdout=subprocess.DEVNULL)
-            run, = RelayedLog(pathlib.Path("coalition")).found.values()
-            partners = [Client(log, run, port, "127.0.0.1") for log in logs[:-1]]
-            compare(partners, Client(logs[-1], run, port, options.attacker), attackers, options)
+            partners = [Client(name, port, "127.0.0.1") for name in names[:-1]]
+            compare(partners, Client(names[-1], port, options.attacker), attackers, options)
             status = pathlib.Path(f"/proc/{host.pid}/status").read_text()
             print("most memory of the host:", int(status.split("VmHWM:")[1].split()[0]) // 1000, "MB")
         finally:

@@ -33,20 +33,6 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   /** Of the log, for one answer with values. */
   private static final int MOST_READS = 8;
 
-  /** Whole records, for older clients. */
-  byte[] records() throws IOException, InterruptedException {
-    Fetched fetched = reads.fetch(partner, from(), patience());
-    int bytes = (int) bytes(fetched);
-    if (bytes > CROWDED_BYTES && request.connection().isCrowded()) {
-      request.connection().scanned(bytes);
-      throw Refusal.of(429, "The relay is short of memory for whole records.");
-    }
-    request.expect(bytes);
-    ByteArrayOutputStream out = new ByteArrayOutputStream(bytes + bytes / 8);
-    Wire.write(fetched, false, out);
-    return out.toByteArray();
-  }
-
   /** Records of other runs move the offsets at once, but wake nobody who waits at the end. */
   byte[] index() throws IOException, InterruptedException {
     long end = System.nanoTime() + patience().toNanos();
@@ -60,7 +46,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
       waits = fetched.entries().isEmpty() && !fetched.next().equals(from) && !isEarly;
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    Wire.write(request.connection().isCrowded() ? shortened(fetched) : fetched, true, out);
+    Wire.write(request.connection().isCrowded() ? shortened(fetched) : fetched, out);
     request.expect(out.size());
     return out.toByteArray();
   }

@@ -64,14 +64,13 @@ import org.slf4j.LoggerFactory;
  *  GET  /v1/schemas/{topic}                         the id of its newest schema, and the schema
  *  POST /v1/schemas/{topic}                         the id of a schema that the registry has
  *  GET  /v1/offsets?at=rounds-1,masks-1&since=0     offsets
- *  GET  /v1/records?from=rounds-1@17&wait=20        the next records, as soon as there are any
- *  GET  /v1/index?from=rounds-1@17&wait=20&run=a    the same, but only the digests of large values
+ *  GET  /v1/index?from=rounds-1@17&wait=20&run=a    the next records; large values as digests
  *  GET  /v1/values?at=masks-1@3,masks-1@5&skip=80   such values, without their first bytes
  *  PUT  /v1/writes/{id}/{part}                      one part of a transaction
  *  POST /v1/writes/{id}?parts=3                     the last part; commits
  *       both may add run=a&round=7                  410 once that round takes no more updates
  *
- *  All but records, indexes, values and parts is text. Any status but 200 comes with a sentence.
+ *  All but indexes, values and parts is text. Any status but 200 comes with a sentence.
  */
 public final class RelayServer implements Service {
 
@@ -277,7 +276,6 @@ public final class RelayServer implements Service {
                       partner,
                       Arrays.stream(request.value("at").split(",")).map(Wire::place).toList(),
                       Request.number(request.value("since"), Long.MAX_VALUE))));
-      case "GET records" -> new Deliveries(reads, partner, request).records();
       case "GET index" -> new Deliveries(reads, partner, request).index();
       case "GET values" -> new Deliveries(reads, partner, request).values();
       case "PUT writes" -> {

@@ -454,14 +454,12 @@ class RelayServerTest {
     answers.put(
         request("GET /v1/offsets?at=rounds-4294967295&since=0", "", login), "422 The log has no");
     answers.put(
-        request("GET /v1/records?from=updates-0@-1&wait=0", "", login),
-        "400 '-1' must be a number");
-    answers.put(request("GET /v1/records?from=updates-0@999999&wait=0", "", login), "200 ");
+        request("GET /v1/index?from=updates-0@-1&wait=0", "", login), "400 '-1' must be a number");
+    answers.put(request("GET /v1/index?from=updates-0@999999&wait=0", "", login), "200 ");
     answers.put(request("POST /v1/schemas/metrics", "\"EVIL\"", login), "422 This is not a schema");
     answers.put(
         request("POST /v1/schemas/metrics", "[".repeat(60_000), login), "422 This is not a schema");
-    answers.put(
-        request("GET /v1/records?from=masks-0@9&wait=20", "", login).repeat(2), Line.CLOSED);
+    answers.put(request("GET /v1/index?from=masks-0@9&wait=20", "", login).repeat(2), Line.CLOSED);
 
     Schema endless = Schema.create(Schema.Type.INT);
     for (int depth = 0; depth < 41; depth++) {
@@ -548,7 +546,7 @@ class RelayServerTest {
 
   /** If each of them kept one of the few readers, the other partner would wait for 50 s. */
   @ParameterizedTest
-  @ValueSource(strings = {"records", "index", "values"})
+  @ValueSource(strings = {"index", "values"})
   void nobodyWaitsForTheRequestsOfAnotherPartner(String route) throws Exception {
     String blocker = login(join("blocker-" + route));
     String other = login(join("patient-" + route));
@@ -582,16 +580,21 @@ class RelayServerTest {
   @Test
   void answersThatNobodyReadsCannotFillTheMemory() throws Exception {
     append(new Place(Topic.REJECTS, 0), "large", new byte[15 << 20]);
-    String path = "GET /v1/records?from=rejects-0@0&wait=20";
+    String path = "GET /v1/values?at=rejects-0@0&skip=0";
     String hoarder = request(path, "", login(join("hoarder")));
-    try (Line first = new Line(coalition, Line.newAddress());
-        Line second = new Line(coalition, Line.newAddress())) {
-      assertThat(first.send(hoarder).status()).isEqualTo("200");
-      assertThat(second.send(hoarder).status()).isEqualTo("200");
+    List<Line> lines = new ArrayList<>();
+    try (Line other = new Line(coalition, Line.newAddress())) {
+      do {
+        assertThat(lines.size() * LogTail.ANSWER_BYTES).isLessThan(45L << 20);
+        lines.add(new Line(coalition, Line.newAddress()));
+      } while (lines.getLast().send(hoarder).status().equals("200"));
+
+      assertThat(lines).hasSizeGreaterThan(2);
       assertThat(ask(hoarder)).isEqualTo("429 Read the answers to your other requests first.");
-      assertThat(ask(hoarder.replace("records?from", "values?skip=0&at"))).startsWith("429");
-      try (Line other = new Line(coalition, Line.newAddress())) {
-        assertThat(other.send(request(path, "", login(join("modest")))).status()).isEqualTo("200");
+      assertThat(other.send(request(path, "", login(join("modest")))).status()).isEqualTo("200");
+    } finally {
+      for (Line line : lines) {
+        line.close();
       }
     }
   }
@@ -656,7 +659,7 @@ class RelayServerTest {
             .serdes()
             .rounds
             .serialize(kafka.cluster().name(Topic.ROUNDS), new LedgerEntry(run.id(), closed)));
-    ask(request("GET /v1/records?from=" + ledger + "@0&wait=20", "", login));
+    ask(request("GET /v1/index?from=" + ledger + "@0&wait=20", "", login));
     assertThat(commit(login, shard("flooder", 1, 800_000))).startsWith("200");
   }
 
@@ -792,16 +795,18 @@ class RelayServerTest {
     assertThat(commit(login, small)).startsWith("200");
     List<Line> lines = new ArrayList<>();
     try {
-      for (String status = ""; !status.equals("429"); ) {
-        assertThat(lines.size() * (15L << 20)).isLessThan(Runtime.getRuntime().maxMemory() / 6);
-        String hoarder = login(join("crowd-" + lines.size()));
+      String hoarder = "";
+      do {
+        assertThat(lines.size() * LogTail.ANSWER_BYTES)
+            .isLessThan(Runtime.getRuntime().maxMemory() / 6);
+        if (lines.size() % 4 == 0) { // below the limit of one partner
+          hoarder =
+              request(
+                  "GET /v1/values?at=rejects-1@0&skip=0", "", login(join("crowd-" + lines.size())));
+        }
         lines.add(new Line(coalition, Line.newAddress()));
-        status =
-            lines
-                .getLast()
-                .send(request("GET /v1/records?from=rejects-1@0&wait=20", "", hoarder))
-                .status();
-      }
+        assertThat(lines.getLast().send(hoarder).status()).isEqualTo("200");
+      } while (lines.getLast().length() == LogTail.ANSWER_BYTES);
 
       assertThat(ask(request("GET /v1/index?from=metrics-0@0&wait=0", "", login)).length())
           .isBetween(1000, 10_000);

@@ -298,6 +298,13 @@ public final class RelayClient {
   }
 
   private void failIfLasting(IOException failure) {
+    if (String.valueOf(failure).contains("Tunnel failed, got: 403")) {
+      throw new RelayException(
+          0,
+          failure,
+          "The proxy does not allow connections to %s: ask who runs it.",
+          membership.address());
+    }
     if (failure instanceof SSLException && String.valueOf(failure).contains("PKIX")) {
       throw new RelayException(
           0,

@@ -116,8 +116,8 @@ public final class Wire {
 
   // Records that were read
 
-  /** Writes records. An index names large values, which the client may have already. */
-  public static void write(Fetched fetched, boolean isIndex, OutputStream to) throws IOException {
+  /** Writes an index of records. It names large values, which the client may have already. */
+  public static void write(Fetched fetched, OutputStream to) throws IOException {
     DataOutputStream out = new DataOutputStream(to);
     List<Place> places = new ArrayList<>(fetched.next().keySet());
     Map<Place, Integer> numbers = new HashMap<>();
@@ -130,7 +130,7 @@ public final class Wire {
       out.writeLong(entry.offset());
       out.writeLong(entry.timestamp());
       writeBytes(out, entry.key() == null ? null : entry.key().getBytes(UTF_8));
-      if (isIndex && entry.bytes() > LONGEST_INLINE) {
+      if (entry.bytes() > LONGEST_INLINE) {
         out.writeInt(NAMED);
         out.writeInt(entry.bytes());
         out.write(ContentDigest.ofBytes(ByteBuffer.wrap(entry.value())).array());

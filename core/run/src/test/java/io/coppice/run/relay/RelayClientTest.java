@@ -11,15 +11,21 @@ import io.coppice.run.log.RecordSource;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.keys.KeyFile;
+import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class RelayClientTest {
 
@@ -35,7 +41,7 @@ class RelayClientTest {
           exchange -> {
             exchange.sendResponseHeaders(200, 0);
             if (route.equals("index")) {
-              Wire.write(sent, true, exchange.getResponseBody());
+              Wire.write(sent, exchange.getResponseBody());
             }
             exchange.close();
           });
@@ -87,6 +93,42 @@ class RelayClientTest {
       assertThat(client.ask(Request.get("/v1/log"))).asString(UTF_8).isEqualTo("answer-7");
     } finally {
       relay.stop(0);
+    }
+  }
+
+  /** Tinyproxy says 401 instead of 407. */
+  @ParameterizedTest
+  @CsvSource({
+    "401, wants another user and password",
+    "407, wants another user and password",
+    "403, does not allow connections"
+  })
+  void proxyThatRefusesIsNotAskedAgain(int status, String sentence) throws IOException {
+    try (ServerSocket proxy = new ServerSocket(0)) {
+      Thread.ofVirtual()
+          .start(
+              new FutureTask<>(
+                  () -> {
+                    try (Socket once = proxy.accept()) {
+                      once.getInputStream().read();
+                      once.getOutputStream()
+                          .write(
+                              ("HTTP/1.1 " + status + " No\r\nContent-Length: 0\r\n\r\n")
+                                  .getBytes(UTF_8));
+                      return once.getInputStream().readAllBytes();
+                    }
+                  }));
+      Optional<String> way = Optional.of("http://user:wrong@127.0.0.1:" + proxy.getLocalPort());
+      RelayClient client =
+          new RelayClient(
+              new Membership(
+                  "https://fl.example.org:8443",
+                  "east",
+                  Path.of("key.pem"),
+                  Optional.empty(),
+                  way));
+
+      assertThatThrownBy(() -> client.ask(Request.get("/v1/log"))).hasMessageContaining(sentence);
     }
   }
 }
