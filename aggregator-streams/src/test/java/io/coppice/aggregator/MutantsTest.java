@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;
@@ -26,6 +27,7 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.testing.Fuzzing;
+import io.coppice.testing.Submissions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -40,6 +42,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.function.Supplier;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
 import org.junit.jupiter.api.Tag;
@@ -84,6 +87,7 @@ class MutantsTest {
   private RecordMutator mutator;
   private int openRound;
   private final Set<String> submitted = new HashSet<>();
+  private final List<ByteBuffer> genuine = new ArrayList<>();
   private final List<Object> events = new ArrayList<>();
 
   @Test
@@ -91,7 +95,7 @@ class MutantsTest {
     try (AggregatorDriver quiet = new AggregatorDriver();
         AggregatorDriver driver = new AggregatorDriver()) {
       quiet.serdes.registerAll("coppice."); // in the same order as the other, so the ids are equal
-      List<List<Raw>> steps = steps(quiet);
+      List<Supplier<List<Raw>>> steps = steps(quiet);
       AGENTS.forEach(agent -> driver.adopt(agent, quiet.keys(agent)));
       driver.serdes.registerAll("coppice.");
       mutator =
@@ -106,6 +110,7 @@ class MutantsTest {
       assertThat(rounds).hasSize(ROUNDS);
 
       seen.clear();
+      genuine.clear();
       events.clear();
       submitted.clear();
       openRound = 0;
@@ -115,6 +120,10 @@ class MutantsTest {
       assertThat(closed())
           .usingElementComparator(MutantsTest::differ)
           .containsExactlyElementsOf(rounds);
+      assertThat(closed())
+          .flatExtracting(RoundClosed::getContributors)
+          .extracting(Contributor::getSubmissionDigest)
+          .containsExactlyInAnyOrderElementsOf(genuine);
       assertThat(actual).hasSameSizeAs(expected);
       for (int i = 0; i < actual.size(); i++) {
         isTheSame(actual.get(i), expected.get(i));
@@ -128,36 +137,43 @@ class MutantsTest {
   }
 
   /** The input of a run, step by step. */
-  private static List<List<Raw>> steps(AggregatorDriver driver) {
-    List<List<Raw>> steps = new ArrayList<>();
-    steps.add(List.of(raw(driver, Topic.RUNS, RUN, AggregatorDriver.run(RUN))));
-    steps.add(List.of(raw(driver, Topic.MASKS, RUN, AggregatorDriver.mask(RUN, 0, 0, 8))));
+  private List<Supplier<List<Raw>>> steps(AggregatorDriver driver) {
+    List<Supplier<List<Raw>>> steps = new ArrayList<>();
+    steps.add(() -> List.of(raw(driver, Topic.RUNS, RUN, AggregatorDriver.run(RUN))));
+    steps.add(() -> List.of(raw(driver, Topic.MASKS, RUN, AggregatorDriver.mask(RUN, 0, 0, 8))));
     for (String agent : AGENTS) {
       steps.add(
-          List.of(raw(driver, Topic.AGENTS, LogKeys.agent(RUN, agent), driver.joined(RUN, agent))));
+          () ->
+              List.of(
+                  raw(driver, Topic.AGENTS, LogKeys.agent(RUN, agent), driver.joined(RUN, agent))));
     }
-    steps.add(List.of(raw(driver, Topic.TICKS, RUN, new Tick(RUN, 0))));
+    steps.add(() -> List.of(raw(driver, Topic.TICKS, RUN, new Tick(RUN, 0))));
     for (int round = 0; round < ROUNDS; round++) {
       for (String agent : List.of("b", "c", "a")) {
-        float[] delta = new float[PARAMETERS];
-        for (int i = 0; i < PARAMETERS; i++) {
-          delta[i] = (agent.charAt(0) - 'a' + 1) * 0.1f + i / 7f - round;
-        }
-        TestUpdate update = driver.update(RUN, agent, round, 10 + agent.charAt(0) % 7, delta);
-        List<Raw> step = new ArrayList<>();
-        for (UpdateShard shard : update.shards) {
-          step.add(
-              raw(
-                  driver,
-                  Topic.UPDATES,
-                  LogKeys.shard(RUN, shard.getKind(), shard.getShard()),
-                  shard));
-        }
-        step.add(raw(driver, Topic.SUBMISSIONS, RUN, update.submission));
-        steps.add(step);
+        steps.add(() -> update(driver, agent));
       }
     }
     return steps;
+  }
+
+  /** Made when it is due, because it signs the ledger, which mutants change. */
+  private List<Raw> update(AggregatorDriver driver, String agent) {
+    float[] delta = new float[PARAMETERS];
+    for (int i = 0; i < PARAMETERS; i++) {
+      delta[i] = (agent.charAt(0) - 'a' + 1) * 0.1f + i / 7f - openRound;
+    }
+    TestUpdate update = driver.update(RUN, agent, openRound, 10 + agent.charAt(0) % 7, delta);
+    Basis basis =
+        Submissions.basis(
+            AggregatorDriver.run(RUN), openRound, AggregatorDriver.mask(RUN, 0, 0, 8), closed());
+    genuine.add(update.changeSubmission(submission -> submission.setBasis(basis)).digest());
+    List<Raw> step = new ArrayList<>();
+    for (UpdateShard shard : update.shards) {
+      step.add(
+          raw(driver, Topic.UPDATES, LogKeys.shard(RUN, shard.getKind(), shard.getShard()), shard));
+    }
+    step.add(raw(driver, Topic.SUBMISSIONS, RUN, update.submission));
+    return step;
   }
 
   @SuppressWarnings("unchecked")
@@ -169,7 +185,7 @@ class MutantsTest {
   }
 
   private List<AggregateShard> play(
-      AggregatorDriver driver, List<List<Raw>> steps, int mutantsAStep) {
+      AggregatorDriver driver, List<Supplier<List<Raw>>> steps, int mutantsAStep) {
     List<AggregateShard> aggregates = new ArrayList<>();
     for (int s = 0; s < steps.size(); s++) {
       if (s > 0) {
@@ -177,7 +193,7 @@ class MutantsTest {
           injectOne(driver);
         }
       }
-      for (Raw record : steps.get(s)) {
+      for (Raw record : steps.get(s).get()) {
         driver.sendRaw(record.topic(), record.key(), record.value());
         seen.add(record);
         if (record.topic() == Topic.SUBMISSIONS) {
@@ -320,8 +336,10 @@ class MutantsTest {
         : 1;
   }
 
-  private static List<Contributor> contributors(RoundClosed closed) {
-    return List.copyOf(closed.getContributors());
+  private static List<?> contributors(RoundClosed closed) {
+    return closed.getContributors().stream()
+        .map(one -> List.of(one.getAgentId(), one.getWeight()))
+        .toList();
   }
 
   /** The summands have other offsets, because mutants are between them. */
