@@ -162,7 +162,9 @@ class PlantedModelsTest extends CoalitionStory {
       joins.get(relying).await("Do you rely on these keepers?");
       joins.get(relying).answer("yes");
     }
-    awaitChoices("noisy");
+    awaitEnd("noisy");
+reboot(south); // otherwise it looks only hourly for the end of a run that it has refused
+awaitChoices("noisy"); joins.remove(south).kill();
     template = run("noisy").definition();
 
     assertCurrent("noisy", north, west);

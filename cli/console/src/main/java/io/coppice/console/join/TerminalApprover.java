@@ -89,7 +89,8 @@ public final class TerminalApprover implements Approver {
             risk   If you join later than others, or leave, sums with and without you can be compared.
                    That shows what your data add on average, such as the share of each class.
                    Without differential privacy, somebody who has a person's row or photo may find out
-                   whether it was used. For photos, that can be certain.
+                   whether it was used. For photos, that can be certain. A hostile operator can even
+                 rebuild whole rows from the sums, without another question (docs/privacy.md).
             script A Python script prepares its data itself, and sends no statistics.
           """,
         names(first.partners()));
