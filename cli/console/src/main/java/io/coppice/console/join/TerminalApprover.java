@@ -90,7 +90,7 @@ public final class TerminalApprover implements Approver {
                    That shows what your data add on average, such as the share of each class.
                    Without differential privacy, somebody who has a person's row or photo may find out
                    whether it was used. For photos, that can be certain. A hostile operator can even
-                 rebuild whole rows from the sums, without another question (docs/privacy.md).
+                   rebuild whole rows from the sums, without another question (docs/privacy.md).
             script A Python script prepares its data itself, and sends no statistics.
           """,
         names(first.partners()));
