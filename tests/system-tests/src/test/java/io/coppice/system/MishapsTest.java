@@ -53,7 +53,7 @@ class MishapsTest extends CoalitionStory {
 
   private void moveHost() throws IOException {
     String other = "127.0.0.1:" + port;
-    operator.start("host", other).await("To move, delete coalition/address");
+    operator.startProcess("host", other).await("To move, delete coalition/address");
     Files.delete(operator.file("coalition/address"));
     operator.start("host", other).await("Ctrl-C ends it");
     for (Machine hospital : joins.keySet()) {
