@@ -269,6 +269,7 @@ public final class PartnerNode implements AutoCloseable {
           "Your own network needs the operator's initial weights. To be asked again, delete %s.",
           home.file(PartnerHome.ANY_NETWORK));
     }
+    trainer.ifPresent(_ -> home.forgetData());
     files = data.map(OwnFiles::new);
     Workload workload = files.map(Workload::of).orElseGet(trainer::orElseThrow);
 
@@ -332,8 +333,9 @@ public final class PartnerNode implements AutoCloseable {
 
   /**
    * Waits until a run has ended, and its model is checked and stored. The run need not exist yet.
+   * While the owner has not agreed to its partners and keepers, this keeps waiting.
    *
-   * @return the ONNX file
+   * @return the ONNX file, even if a better model stays the current one
    * @throws UserError if the run gives this partner no verified model, or the partner ends before
    */
   public Path awaitModel(String runId) throws InterruptedException {
@@ -352,7 +354,7 @@ public final class PartnerNode implements AutoCloseable {
       throw UserError.failed(
           "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
     }
-    if (!store.isVerified(runId)) {
+    if (!files.get().baseline.isVerified(runId)) {
       throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
     }
     return file;

@@ -245,13 +245,14 @@ final class Questions {
         .toList();
   }
 
-  /** Whether a run continues a model of partners who came and went while this one was away. */
+  /** Whether a run descends from partners who came and went while this one was away. */
   private boolean continuesStrangers(RunDefinition run) {
-    return !run.hasDifferentialPrivacy()
-        && run.continuesFrom()
-            .flatMap(from -> log.find(Optional.of(from.getRun())))
-            .filter(earlier -> !areKnown(earlier.partners()))
-            .isPresent();
+    if (run.continuesFrom().isEmpty()) {
+      return false;
+    }
+    List<RunDefinition> all = log.runs();
+    List<String> lineage = run.lineage(all);
+    return all.stream().anyMatch(one -> lineage.contains(one.id()) && !areKnown(one.partners()));
   }
 
   /** A line for each partner. Those who have not joined have only a name. */

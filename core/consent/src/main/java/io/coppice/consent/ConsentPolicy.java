@@ -20,12 +20,16 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Applies {@link ConsentRules} for one owner: gathers the facts from the log, decides, and stores
  * the new state. An agent and a keeper may share it. Thread-safe.
  */
 public final class ConsentPolicy {
+
+  private static final Logger LOG = LoggerFactory.getLogger(ConsentPolicy.class);
 
   private final ConsentStore store;
   private final Consumer<String> say;
@@ -72,7 +76,13 @@ public final class ConsentPolicy {
     if (terms.peers() instanceof Terms.Listed listed) {
       ConsentStore answers = new ConsentStore(() -> terms, home, Optional.empty());
       ConsentState before = answers.read();
-      answers.write(before, before.with(before.sets().withList(listed.partners())));
+      if (before.sets().hasReplaced(listed.partners())) {
+        LOG.warn(
+            "--partners has a key that you have replaced, so its runs are refused. If the newer key was a mistake, delete the lines with it in {}.",
+            home.orElseThrow().file(ConsentStore.SETS));
+      } else {
+        answers.write(before, before.with(before.sets().withList(listed.partners())));
+      }
     }
     return new ConsentPolicy(new ConsentStore(() -> terms, home, budget), _ -> {});
   }

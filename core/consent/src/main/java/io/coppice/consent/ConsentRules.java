@@ -261,6 +261,9 @@ public final class ConsentRules {
     if (start.earlier().isEmpty()) {
       return decline(subject + ", which the log lacks.");
     }
+    if (sets.hasOnlyRetiredKeepers(start.earlier().get())) {
+      return decline(subject + ", whose keepers all have replaced or withdrawn keys.");
+    }
     List<Partner> strangers =
         start.earlier().get().partners().stream().filter(one -> !state.knows(one)).toList();
     return strangers.isEmpty()

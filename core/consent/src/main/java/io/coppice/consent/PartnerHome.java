@@ -158,6 +158,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     write(DATA, data.toAbsolutePath().normalize() + "\n");
   }
 
+  /** From now on, the owner's own code reads the data. */
+  public void forgetData() {
+    write(DATA, "");
+  }
+
   /** What the partner has answered to a question; empty if it was never asked. */
   public Optional<Boolean> answer(String question) {
     return lines(question).stream().findFirst().map(line -> line.startsWith("yes"));

@@ -114,6 +114,12 @@ public record PartnerSets(List<Answer> answers) {
         .collect(Collectors.toSet());
   }
 
+  /** Retired keys may be stolen, so a thief could have forged such a run. */
+  public boolean hasOnlyRetiredKeepers(RunDefinition run) {
+    Set<Partner> keepers = keepers(run);
+    return run.isPrivate() && retired(keepers).equals(keepers);
+  }
+
   boolean hasReplaced(Set<Partner> partners) {
     return !Collections.disjoint(partners, replaced());
   }

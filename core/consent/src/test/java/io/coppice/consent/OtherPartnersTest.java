@@ -2,7 +2,9 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
@@ -15,6 +17,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
@@ -186,5 +189,21 @@ class OtherPartnersTest {
     assertThat(outcome(keeper.apply(3).decide(run("a b c d", false), sum))).isEqualTo("yes");
     assertThat(outcome(keeper.apply(3).decideStart(null, run("a b c", false))))
         .isEqualTo("DECLINED");
+  }
+
+  @Test
+  void stolenKeysCannotForgeAnEarlierRun() {
+    RunDefinition earlier = keptBy("c d", "b c d", 3, false);
+    RunDefinition seeded = keptBy("a b", "a b e", 3, false);
+    TrainingRun next = seeded.definition();
+    next.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    next.getModel().setFrom(new EarlierRound("earlier", 0, ByteBuffer.allocate(32)));
+    RunFacts verified = new RunFacts.Start(Optional.of(earlier), Optional.empty());
+    owner.remember(PartnerSets.Word.YES, set("a b e"));
+
+    owner.remember(PartnerSets.Word.GONE, set("c"));
+    assertThat(outcome(owner.decide(RunDefinition.of(next, 0), verified))).isEqualTo("yes");
+    owner.remember(PartnerSets.Word.GONE, set("d"));
+    assertThat(outcome(owner.decide(RunDefinition.of(next, 0), verified))).isEqualTo("CONSENT");
   }
 }

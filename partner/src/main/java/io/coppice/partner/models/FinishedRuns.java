@@ -118,7 +118,8 @@ final class FinishedRuns {
   /**
    * Earlier versions checked no origins. Programs may depend on the model, so its owner decides.
    */
-  private void checkOldModel(String name, List<RunDefinition> all) throws InterruptedException {
+  synchronized void checkOldModel(String name, List<RunDefinition> all)
+      throws InterruptedException {
     try {
       ModelCard card = ModelCard.read(store.file(name));
       if (card.json().has("definition") || !card.json().has("seal")) {

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -58,6 +59,17 @@ public final class LocalBaseline {
     this.device = device;
     this.say = say;
     finished = new FinishedRuns(home, log, say);
+  }
+
+  /**
+   * Whether the origin of a stored model is verified. One from before an upgrade is checked now.
+   */
+  public boolean isVerified(String name) throws InterruptedException {
+    ModelStore store = new ModelStore(home);
+    if (!store.isVerified(name)) {
+      finished.checkOldModel(name, log.runs());
+    }
+    return store.isVerified(name);
   }
 
   /** Takes the runs that the agent works on now. */
@@ -200,6 +212,9 @@ public final class LocalBaseline {
   }
 
   private void awaitIdle() {
+    if (Thread.currentThread().isInterrupted()) {
+      throw new CancellationException("The partner is closed.");
+    }
     while (!device.isIdle()) {
       LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
     }

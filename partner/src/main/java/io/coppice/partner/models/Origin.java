@@ -44,6 +44,14 @@ record Origin(String series, Trust trust) {
         .findAny();
   }
 
+  /** Whether any stored origin belongs to a series. */
+  static boolean hasSeries(PartnerHome home, String series) {
+    return Stream.ofNullable(home.file(DIRECTORY).toFile().list())
+        .flatMap(Stream::of)
+        .flatMap(definition -> read(home, definition).stream())
+        .anyMatch(origin -> origin.series.equals(series));
+  }
+
   void write(PartnerHome home, String definition) {
     synchronized (Origin.class) { // writers share a temporary file
       home.subdirectory(DIRECTORY);

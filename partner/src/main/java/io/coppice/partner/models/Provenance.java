@@ -5,6 +5,7 @@ import io.coppice.audit.Lineage.Updates;
 import io.coppice.audit.Violation;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerSets;
 import io.coppice.partner.models.Origin.Trust;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
@@ -101,9 +102,14 @@ public record Provenance(PartnerHome home, Log log) {
   }
 
   private Origin first(RunDefinition run) throws UnverifiedException {
+    boolean isNameTaken = Origin.hasSeries(home, run.id());
     Optional<Origin> stored = stored(run);
     if (stored.isPresent()) {
       return stored.get();
+    }
+    if (isNameTaken) { // otherwise a forged first run would take over that series
+      throw new UnverifiedException(
+          "Run " + run.id() + " is not the run that began your series of this name.");
     }
     Origin origin = new Origin(run.id(), partners(run));
     if (!Lineage.hasPublicStart(run)) {
@@ -122,9 +128,14 @@ public record Provenance(PartnerHome home, Log log) {
     if (isMember(run)) {
       checkAgreed(run);
     }
-    return run.isPrivate() && run.partners().stream().allMatch(home.sets()::knows)
-        ? Trust.NOBODY
-        : operator("Run " + run.id() + " was open, or had partners that you do not know.");
+    PartnerSets sets = home.sets();
+    if (!run.isPrivate() || !run.partners().stream().allMatch(sets::knows)) {
+      return operator("Run " + run.id() + " was open, or had partners that you do not know.");
+    }
+    if (sets.hasOnlyRetiredKeepers(run)) {
+      return operator("All keepers of run " + run.id() + " have replaced or withdrawn keys.");
+    }
+    return isMember(run) ? Trust.NOBODY : Trust.KEEPERS;
   }
 
   private Trust link(RunDefinition run, List<RunDefinition> ancestors)
@@ -141,7 +152,9 @@ public record Provenance(PartnerHome home, Log log) {
       throw new UnverifiedException(e);
     }
     // A newcomer must rely on those before it. Later, the operator could pick careless keepers.
-    boolean mayRely = isMember(run) || ancestors.stream().noneMatch(this::isMember);
+    boolean isNewcomer =
+        ancestors.stream().noneMatch(this::isMember) && new ModelStore(home).best().isEmpty();
+    boolean mayRely = isMember(run) || isNewcomer;
     return mayRely && run.isPrivate() && Lineage.isConfirmedByKeepers(log, run, earlier)
         ? Trust.KEEPERS
         : operator(

@@ -133,10 +133,10 @@ class CuriousOperatorTest extends CoalitionStory {
     start("--run usual-1 --rounds 1 --model logistic --data " + operator.file("test.csv"));
     awaitEnd("usual-1");
 
-    // North becomes a service, in a directory as earlier versions have left it.
+    // North becomes a service.
     Machine north = joins.keySet().iterator().next();
     joins.get(north).kill();
-    Files.move(north.file("north/readings"), north.file("gone"));
+
     reboot(north);
     define(
         "fewer", "data: {label: class, classes: [benign, malignant], columns: [" + RADIUS + "]}");

@@ -163,8 +163,9 @@ class PlantedModelsTest extends CoalitionStory {
       joins.get(relying).answer("yes");
     }
     awaitEnd("noisy");
-reboot(south); // otherwise it looks only hourly for the end of a run that it has refused
-awaitChoices("noisy"); joins.remove(south).kill();
+    reboot(south); // otherwise it looks only hourly for the end of a run that it has refused
+    awaitChoices("noisy");
+    joins.remove(south).kill();
     template = run("noisy").definition();
 
     assertCurrent("noisy", north, west);
@@ -192,6 +193,10 @@ awaitChoices("noisy"); joins.remove(south).kill();
     assertThatThrownBy(() -> train(orphan)).hasMessageContaining("model.from.run must be a run id");
     orphan.getModel().getFrom().setRun("nowhere");
     assertDoubted(orphan, "which the log lacks");
+
+    TrainingRun forgedRoot =
+        TrainingRun.newBuilder(run("first").definition()).setSeed(4711).build();
+    assertDoubted(forgedRoot, "not the run that began your series");
 
     foreign.setRunId("noisy"); // a verified id can return after a restore
     assertDoubted(foreign, "began with weights of the operator");
