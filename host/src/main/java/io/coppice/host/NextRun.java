@@ -127,7 +127,7 @@ final class NextRun {
     }
     if (!skipped.isEmpty()) {
       notes.accept(
-          "The log went back: partners have seen %s, so this run gets the next name."
+          "The log was rolled back: partners have seen %s, so this run gets the next name."
               .formatted(Figures.list(skipped, 10)));
     }
     return stem + number;

@@ -139,7 +139,7 @@ public final class ConsentRules {
     return refuseIf(
         isFound,
         AbsenceReason.RESTORED,
-        "You stay out of run %s: the log went back, and you know another seal for this name.",
+        "You stay out of run %s: the log was rolled back, and you know another seal for this name.",
         run.id());
   }
 
@@ -345,7 +345,7 @@ public final class ConsentRules {
     return refuseIf(
         !differences.isEmpty(),
         AbsenceReason.CONSENT,
-        "Run %s reads the data in an unusual way. %s Read 'coppice run show %1$s', and allow it with --definition %s.",
+        "Run %s preprocesses the data in an unusual way. %s Read 'coppice run show %1$s', and allow it with --definition %s.",
         run.id(),
         String.join(" ", differences),
         run.digest());
@@ -359,9 +359,9 @@ public final class ConsentRules {
         state.preprocessing().isDeclined(run)
             ? new Objection(
                 AbsenceReason.CONSENT,
-                "You stay out of run %s: you have said no to how it reads your data."
+                "You stay out of run %s: you have said no to its preprocessing."
                     .formatted(run.id()))
-            : unanswered("agreed to how it reads your data");
+            : unanswered("agreed to its preprocessing");
     return ask(why, Subject.PREPROCESSING, Set.of());
   }
 

@@ -141,11 +141,11 @@ final class PreprocessingText {
     return Figures.count(words.size()) + " " + what + " (" + String.join(", ", words) + ")";
   }
 
-  /** An outline in lines for a terminal. */
-  static List<String> shown(ExpectedSchema outline) {
+  /** A schema in lines for a terminal. */
+  static List<String> shown(ExpectedSchema schema) {
     List<String> lines =
         new ArrayList<>(List.of("Runs may read your data like this; data.yaml changes it:"));
-    outline
+    schema
         .shown()
         .forEach(
             (kind, columns) -> {

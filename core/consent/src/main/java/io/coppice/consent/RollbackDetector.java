@@ -136,7 +136,8 @@ public final class RollbackDetector implements AutoCloseable {
     List<?> now = List.of(news, home.sets());
     boolean hasNews = !now.equals(lookedAt);
     if (hasNews && wasRolledBack() && reader != null) {
-      say.accept("The operator's log went back, as after a restored backup. Reading it again.");
+      say.accept(
+          "The operator's log was rolled back, as after a restored backup. Reading it again.");
       reader.close();
       reader = null;
     }
@@ -159,7 +160,7 @@ public final class RollbackDetector implements AutoCloseable {
       List<LogReader.Entry> entries = reader.poll(LOOK);
       entries.forEach(this::take);
       if (isCompared && !entries.isEmpty()) {
-        // The log may go back before the next look. Whole seconds keep the requests few.
+        // The log may be rolled back before the next look. Whole seconds keep the requests few.
         var least = offsets.computeIfAbsent((newestTime / 1000 + 1) * 1000, _ -> new HashMap<>());
         entries.forEach(entry -> least.merge(Place.of(entry), entry.offset() + 1, Math::max));
         save();
@@ -244,7 +245,7 @@ public final class RollbackDetector implements AutoCloseable {
     List<String> news = lost.stream().filter(Predicate.not(lostRuns(home)::contains)).toList();
     if (!news.isEmpty()) {
       say.accept(
-          ("The log went back: it lacks what you have seen of %s. Ask the operator why. You"
+          ("The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
                   + " stay out of runs with these names, and continue with all others.")
               .formatted(Figures.list(news, 10)));
     }

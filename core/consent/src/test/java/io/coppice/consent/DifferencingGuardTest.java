@@ -83,7 +83,7 @@ class DifferencingGuardTest {
         };
 
     assertThat(used.apply(10, 40)).isEqualTo(50);
-    assertThat(used.apply(11, 89)).as("without it, 49 are no lot").isEqualTo(50);
+    assertThat(used.apply(11, 89)).as("without it, 49 are too few").isEqualTo(50);
     assertThat(used.apply(11, 90)).isEqualTo(100);
     assertThat(used.apply(15, 135)).isEqualTo(150);
   }
@@ -112,7 +112,7 @@ class DifferencingGuardTest {
   }
 
   @Test
-  void rowsThatAddNoPeopleMakeNoLot() throws IOException {
+  void rowsThatAddNoPeopleMakeNoNewCohort() throws IOException {
     String head = "patient,a,b,class";
     use(table(head, IntStream.range(0, 300), i -> "P" + i / 3 + "," + row(i)));
     List<IntFunction<String>> additions =
@@ -192,7 +192,7 @@ class DifferencingGuardTest {
     Dataset digits = Datasets.open(Repository.file("data/mnist"), Split.TEST);
     Dataset before = use(digits.subset(IntStream.range(0, 300).toArray()));
     Dataset oneMore = digits.subset(IntStream.range(0, 301).map(i -> 300 - i).toArray());
-    assertThat(likeness(before, oneMore, digits, 300)).as("without lots").isGreaterThan(0.97);
+    assertThat(likeness(before, oneMore, digits, 300)).as("without the guard").isGreaterThan(0.97);
     Dataset after = use(oneMore);
     double strangers =
         IntStream.range(400, 420)

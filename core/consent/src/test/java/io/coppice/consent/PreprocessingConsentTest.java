@@ -214,10 +214,10 @@ class PreprocessingConsentTest {
     return data;
   }
 
-  /** The answer if another partner has steered the statistics to a reading. */
-  private String steered(Site data, String reading) throws IOException {
-    decide(data, run(reading), Optional.of(statistics()));
-    return answer(data, run(reading));
+  /** The answer if another partner has steered the statistics to a preprocessing. */
+  private String steered(Site data, String preprocessing) throws IOException {
+    decide(data, run(preprocessing), Optional.of(statistics()));
+    return answer(data, run(preprocessing));
   }
 
   private static String withMean(int mean) {
@@ -225,7 +225,7 @@ class PreprocessingConsentTest {
   }
 
   @Test
-  void repeatedStatisticsCoverOneReading() throws IOException {
+  void repeatedStatisticsCoverOnePreprocessing() throws IOException {
     String codes = USUAL.replace("number, mean: 50, deviation: 30", "category, values: ['007']");
     assertThat(steered(counted(rows(100, 30)), codes)).isEqualTo("joins");
     Site restarted = counted(rows(100, 30));
@@ -235,7 +235,7 @@ class PreprocessingConsentTest {
   }
 
   @Test
-  void afterTheFirstReadingOnlyAYesToStatisticsCoversAnother() throws IOException {
+  void afterTheFirstPreprocessingOnlyAYesToStatisticsCoversAnother() throws IOException {
     Site data = counted(rows(100, 30));
     assertThat(answer(data, run(USUAL))).isEqualTo("joins");
     assertThat(steered(data, withMean(51))).isEqualTo("UNANSWERED");

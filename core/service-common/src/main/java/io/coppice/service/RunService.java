@@ -66,7 +66,10 @@ public abstract class RunService implements Service {
     finder.start();
   }
 
-  /** Starts, and first drops all that it has read. After the log went back, no offset is valid. */
+  /**
+   * Starts, and first drops all that it has read. After the log was rolled back, no offset is
+   * valid.
+   */
   public final synchronized void startOver() {
     if (!isClosed) {
       finder.close();

@@ -82,10 +82,10 @@ public final class LocalBaseline {
 
   /** Plans a test of the last model on the samples that no run has used so far. */
   public void onNewSamples(Dataset data) {
-    DifferencingGuard lots = new DifferencingGuard(home, data);
+    DifferencingGuard guard = new DifferencingGuard(home, data);
     Instant now = Instant.now();
-    if (lots.used(data, true).size() > 0 && lots.used(data, false).size() > 0) {
-      due.add(() -> last(now).ifPresent(view -> test(view, data, lots)));
+    if (guard.used(data, true).size() > 0 && guard.used(data, false).size() > 0) {
+      due.add(() -> last(now).ifPresent(view -> test(view, data, guard)));
     }
   }
 
@@ -124,12 +124,12 @@ public final class LocalBaseline {
         .findFirst();
   }
 
-  private void test(RunView view, Dataset data, DifferencingGuard lots) {
+  private void test(RunView view, Dataset data, DifferencingGuard guard) {
     RunDefinition run = view.run();
     Dataset fitted = UserError.reading("Your new data do not fit " + run.id(), () -> run.fit(data));
-    Dataset fresh = lots.used(data, false);
-    Dataset others = lots.used(fitted, true);
-    int count = lots.used(fitted, false).size();
+    Dataset fresh = guard.used(data, false);
+    Dataset others = guard.used(fitted, true);
+    int count = guard.used(fitted, false).size();
     if (count > 0 && others.size() > 0) {
       TrainedModel model = TrainedModels.of(log, run, TrainedModels.best(log, view));
       say.accept(
@@ -138,7 +138,7 @@ public final class LocalBaseline {
                   run.id(),
                   new Predictions(model, fresh).score(),
                   Figures.count(count, "new sample"),
-                  new Predictions(model, lots.used(data, true)).score()));
+                  new Predictions(model, guard.used(data, true)).score()));
       TrainedModel alone =
           model.with(run.architecture(), Mask.full(run.layout()), alone(run, others));
       say.accept(

@@ -41,33 +41,33 @@ class AgentServiceTest {
 
   private final MeterRegistry meters = new SimpleMeterRegistry();
   private final SharedDevice device = new SharedDevice(1);
-  private LocalCluster ring;
+  private LocalCluster cluster;
 
   @BeforeEach
   void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   @AfterEach
   void tidyUp() throws InterruptedException {
-    ring.tidyUp();
+    cluster.tidyUp();
   }
 
   @Test
   void noRunWaitsForAnother() throws Exception {
     // It waits for a second agent, who never comes.
     RunDefinition stuck =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("stuck", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     try (AgentService agent = agent(List.of())) {
       agent.start();
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND));
       RunDefinition first = define("first");
-      RunLog over = ring.await(first, "the first run's end", RunLog::isComplete);
+      RunLog over = cluster.await(first, "the first run's end", RunLog::isComplete);
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "first", Phase.FINISHED));
       RunDefinition second = define("second");
-      ring.await(second, "the second run's end", RunLog::isComplete);
+      cluster.await(second, "the second run's end", RunLog::isComplete);
       await(agent, Map.of("stuck", Phase.WAITING_FOR_ROUND, "second", Phase.FINISHED));
       assertThat(meters.find("coppice.agent.round.submitted").tag("run", "first").gauge()).isNull();
       assertThat(meters.get("coppice.agent.round.submitted").tag("run", "second").gauge().value())
@@ -75,8 +75,8 @@ class AgentServiceTest {
       assertThat(agent.faults()).isEmpty();
       over.readOn();
       assertThat(over.joins()).as("joins of the finished run").hasSize(1);
-      ring.finish(first);
-      ring.finish(second);
+      cluster.finish(first);
+      cluster.finish(second);
     }
     try (AgentService restarted = agent(List.of())) {
       restarted.start();
@@ -84,7 +84,7 @@ class AgentServiceTest {
       define("third");
       // It does not look at the runs that have ended.
       await(restarted, Map.of("stuck", Phase.WAITING_FOR_ROUND, "third", Phase.FINISHED));
-      ring.kafka().command(stuck.id(), RunAction.FINISH, "", "");
+      cluster.kafka().command(stuck.id(), RunAction.FINISH, "", "");
       await(restarted, Map.of("stuck", Phase.FINISHED, "third", Phase.FINISHED));
     }
   }
@@ -96,8 +96,8 @@ class AgentServiceTest {
     try (AgentService agent = agent(List.of("named-1", "named-2"))) {
       agent.start();
       RunDefinition second = define("named-2");
-      ring.await(first, "the first run's end", RunLog::isComplete);
-      ring.await(second, "the second run's end", RunLog::isComplete);
+      cluster.await(first, "the first run's end", RunLog::isComplete);
+      cluster.await(second, "the second run's end", RunLog::isComplete);
       await(agent, Map.of("named-1", Phase.FINISHED, "named-2", Phase.FINISHED));
       assertThat(meters.get("coppice.agent.round.submitted").tag("run", "named-1").gauge().value())
           .isEqualTo(1);
@@ -111,10 +111,10 @@ class AgentServiceTest {
     read.setSeed(read.getSeed() + 1);
     EdgeAgent older =
         new EdgeAgent(
-            ring.kafka(),
+            cluster.kafka(),
             RunDefinition.of(read.build(), run.since()),
             identity(),
-            Workload.of(_ -> AgentData.of(ring.share(AGENT))),
+            Workload.of(_ -> AgentData.of(cluster.share(AGENT))),
             device,
             DeviceLink.LOCAL,
             new AgentMetrics(meters, AGENT, run.id()));
@@ -130,7 +130,7 @@ class AgentServiceTest {
   @Test
   void runThatDoesNotFitWaitsUntilAnotherEnds() throws Exception {
     RunDefinition holding =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("holding", 2, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                 .build());
     long need = RunMemory.megabytes(holding);
@@ -145,7 +145,7 @@ class AgentServiceTest {
           .asString()
           .startsWith("Run queued needs about " + need + " MB")
           .contains("other runs take " + need + " MB", "-Xmx");
-      ring.kafka().command(holding.id(), RunAction.FINISH, "", "");
+      cluster.kafka().command(holding.id(), RunAction.FINISH, "", "");
       await(agent, Map.of("holding", Phase.FINISHED, "queued", Phase.FINISHED));
       assertThat(agent.faults()).isEmpty();
       assertThat(small.memory().open()).isEmpty();
@@ -153,12 +153,12 @@ class AgentServiceTest {
   }
 
   private RunDefinition define(String id) throws Exception {
-    return ring.define(
+    return cluster.define(
         TestRuns.tiny(id, 2, new Participation(1, 1, Definitions.NO_DEADLINE, null)).build());
   }
 
   private AgentIdentity identity() {
-    AgentKey key = AgentKey.inMemory(ring.keys(AGENT));
+    AgentKey key = AgentKey.inMemory(cluster.keys(AGENT));
     return new AgentIdentity(AGENT, key, ConsentPolicy.of(Terms.TRIAL));
   }
 
@@ -168,10 +168,10 @@ class AgentServiceTest {
 
   private AgentService agent(List<String> runs, SharedDevice on) {
     return new AgentService(
-        ring.kafka(),
+        cluster.kafka(),
         identity(),
         runs,
-        Workload.of(run -> AgentData.of(ring.share(AGENT))),
+        Workload.of(run -> AgentData.of(cluster.share(AGENT))),
         on,
         DeviceLink.LOCAL,
         meters);

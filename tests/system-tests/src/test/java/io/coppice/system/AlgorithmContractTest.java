@@ -82,7 +82,7 @@ class AlgorithmContractTest {
 
   private static final Partners PARTNERS = new Partners(LocalPartners.NAMES.toArray(String[]::new));
   private static final Map<String, Dataset> TABLES = new TreeMap<>();
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
   private static Path pretrained;
 
   @TempDir private Path memory;
@@ -90,7 +90,7 @@ class AlgorithmContractTest {
   /** Ages differ between the agents. Their mean is 49.5, and that of the doses is 4.5. */
   @BeforeAll
   static void open(LocalCluster shared, @TempDir Path directory) throws IOException {
-    ring = shared;
+    cluster = shared;
     pretrained = Gratings.write(4, directory.resolve("gratings.onnx"));
     for (String agent : AGENTS) {
       List<String> lines = new ArrayList<>(List.of("age,dose,label"));
@@ -106,7 +106,7 @@ class AlgorithmContractTest {
 
   @AfterEach
   void tidyUp() throws InterruptedException {
-    ring.tidyUp();
+    cluster.tidyUp();
   }
 
   static Stream<String> algorithms() {
@@ -130,11 +130,11 @@ class AlgorithmContractTest {
   @ParameterizedTest
   @MethodSource("algorithms")
   void contractHolds(String algorithm) throws Exception {
-    ring.startKeepers(PARTNERS, memory);
+    cluster.startKeepers(PARTNERS, memory);
     Map<Kind, RunLog> logs = new EnumMap<>(Kind.class);
     for (Kind kind : kinds(algorithm)) {
       RunLog log = runThrough(define(algorithm, kind, kind.name().toLowerCase(Locale.ROOT)));
-      assertThat(ring.audit(log.run()).missingNoise()).isEmpty();
+      assertThat(cluster.audit(log.run()).missingNoise()).isEmpty();
       checkReaderRestarts(log);
       checkChangedSum(log.run());
       logs.put(kind, log);
@@ -142,7 +142,7 @@ class AlgorithmContractTest {
     assertThat(logs).isNotEmpty();
 
     RunLog restarted = runWithRestarts(define(algorithm, kinds(algorithm).getFirst(), "restarted"));
-    ring.audit(restarted.run());
+    cluster.audit(restarted.run());
     if (logs.containsKey(Kind.OPEN)) { // the others have secret randomness
       assertThat(last(restarted).parameters())
           .containsExactly(last(logs.get(Kind.OPEN)).parameters());
@@ -164,14 +164,15 @@ class AlgorithmContractTest {
 
   @Test
   void exampleGivesTheMeansInAPrivateRun() throws Exception {
-    ring.startKeepers(PARTNERS, memory);
+    cluster.startKeepers(PARTNERS, memory);
     RunLog log = runThrough(define("column-means", Kind.PRIVATE, "example"));
     assertThat(log.run().algorithm().outcome(log.run(), last(log)))
         .contains("age: 49.50\ndose: 4.50");
-    assertThat(RunView.of(ring.kafka(), log.run()).finished()).isPresent();
+    assertThat(RunView.of(cluster.kafka(), log.run()).finished()).isPresent();
 
     try (RunFollower late =
-        new RunFollower(ring.kafka(), log.run(), FoldDetail.MODEL, new RunFollower.Listener() {})) {
+        new RunFollower(
+            cluster.kafka(), log.run(), FoldDetail.MODEL, new RunFollower.Listener() {})) {
       while (!late.isCaughtUp()) {
         late.poll(Duration.ofMillis(100));
       }
@@ -216,7 +217,7 @@ class AlgorithmContractTest {
     TrainingRun.Builder run =
         (draft.isPrivate()
                 ? LocalPartners.join(
-                    draft, name -> AGENTS.contains(name) ? ring.keys(name) : PARTNERS.key(name))
+                    draft, name -> AGENTS.contains(name) ? cluster.keys(name) : PARTNERS.key(name))
                 : draft)
             .complete();
     return run.setShardValues(Math.ceilDiv(RunDefinition.of(run.build(), 0).layout().size(), 5));
@@ -229,12 +230,12 @@ class AlgorithmContractTest {
             .setRunId(algorithm + "-" + name)
             .setCreatedAt(Instant.now())
             .build();
-    return ring.kafka().define(run, draft(algorithm, kind).weights(run));
+    return cluster.kafka().define(run, draft(algorithm, kind).weights(run));
   }
 
   private static AgentRunner start(RunDefinition run, String agent) {
-    AgentKey key = AgentKey.inMemory(ring.keys(agent));
-    return ring.startAgent(
+    AgentKey key = AgentKey.inMemory(cluster.keys(agent));
+    return cluster.startAgent(
         run,
         new AgentIdentity(agent, key, ConsentPolicy.of(Terms.TRIAL)),
         run.algorithm().solvesHead()
@@ -244,7 +245,7 @@ class AlgorithmContractTest {
 
   private static RunLog runThrough(RunDefinition run) {
     List<AgentRunner> agents = AGENTS.stream().map(agent -> start(run, agent)).toList();
-    return ring.await(
+    return cluster.await(
         run,
         "the run is complete",
         log -> {
@@ -256,26 +257,26 @@ class AlgorithmContractTest {
   /** Agents, aggregator and pruning service restart while round 0 waits for its third update. */
   private static RunLog runWithRestarts(RunDefinition run) throws InterruptedException {
     try (AgentRunner _ = start(run, "agent-2")) {
-      ring.await(run, "it has joined", log -> !log.events(AgentAccepted.class).isEmpty());
+      cluster.await(run, "it has joined", log -> !log.events(AgentAccepted.class).isEmpty());
     }
     try (AgentRunner _ = start(run, "agent-0");
         AgentRunner _ = start(run, "agent-1")) {
-      ring.await(run, "two have submitted", log -> log.submissions().size() == 2);
+      cluster.await(run, "two have submitted", log -> log.submissions().size() == 2);
     }
-    ring.stopAggregator();
-    ring.stopPruning();
-    ring.startAggregator();
-    ring.startPruning();
+    cluster.stopAggregator();
+    cluster.stopPruning();
+    cluster.startAggregator();
+    cluster.startPruning();
     return runThrough(run);
   }
 
   private static RunModel last(RunLog log) {
-    return RunModels.newest(ring.kafka(), log.run()).orElseThrow();
+    return RunModels.newest(cluster.kafka(), log.run()).orElseThrow();
   }
 
   /** A new reader for each round knows only the checkpoint of the one before. */
   private static void checkReaderRestarts(RunLog log) {
-    float[] initial = InitialModel.of(ring.kafka(), log.run());
+    float[] initial = InitialModel.of(cluster.kafka(), log.run());
     float[] checkpoint = initial;
     for (RoundClosed closed : log.closed()) {
       ModelFold fold = new ModelFold(log.run(), FoldDetail.MODEL, _ -> {});
@@ -294,7 +295,7 @@ class AlgorithmContractTest {
 
   /** The lowest bit of one value changes, and the record gets the digest that fits. */
   private static void checkChangedSum(RunDefinition run) throws InterruptedException {
-    MemoryEvidence forged = ring.evidence(run);
+    MemoryEvidence forged = cluster.evidence(run);
     forged.change(
         forged.all(Topic.AGGREGATES).getLast(),
         AggregateShard.class,
@@ -323,7 +324,7 @@ class AlgorithmContractTest {
   /** Round 0 differs from the sum of unblinded updates by the keepers' noise, and no more. */
   private static void checkNoise(RunLog log) throws InterruptedException {
     RunDefinition run = log.run();
-    RunModel first = RunModels.after(-1, ring.kafka(), run).orElseThrow();
+    RunModel first = RunModels.after(-1, cluster.kafka(), run).orElseThrow();
     float[] noise = new float[run.shape(0, first.published()).deltaValues()];
     for (AggregateShard shard : aggregates(log, 0)) {
       LogTensors.encoding(shard.getEncoding())

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Exports runs of the whole ring as bundles, and compares them. */
+/** Exports runs of the whole cluster as bundles, and compares them. */
 @ExtendWith(SharedCluster.class)
 class BundleTest {
 
@@ -57,26 +57,26 @@ class BundleTest {
 
   @TempDir private Path directory;
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
   private static RunLog original;
   private static EvidenceSource log;
 
   @BeforeAll
   static void start(LocalCluster shared) throws Exception {
-    ring = shared;
+    cluster = shared;
     original = train(TestRuns.tiny("original", ROUNDS, BOTH).build());
   }
 
   private static RunLog train(TrainingRun definition) throws Exception {
-    RunDefinition run = ring.define(definition);
-    ring.await(run, "the run is accepted", l -> !l.events(RunAccepted.class).isEmpty());
+    RunDefinition run = cluster.define(definition);
+    cluster.await(run, "the run is accepted", l -> !l.events(RunAccepted.class).isEmpty());
     for (RunAction action : List.of(RunAction.STOP, RunAction.RESUME)) {
-      ring.kafka().command(run.id(), action, "a break", "ann@desk");
+      cluster.kafka().command(run.id(), action, "a break", "ann@desk");
     }
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    RunLog trained = ring.finish(run);
-    log = new KafkaEvidence(ring.kafka());
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    RunLog trained = cluster.finish(run);
+    log = new KafkaEvidence(cluster.kafka());
     return trained;
   }
 
@@ -138,8 +138,8 @@ class BundleTest {
   private static void writeWhatCannotBeDecoded(RunDefinition run) throws Exception {
     try (var producer =
         new KafkaProducer<>(
-            ring.cluster().kafka(), new StringSerializer(), new ByteArraySerializer())) {
-      String topic = ring.cluster().name(Topic.SUBMISSIONS);
+            cluster.config().kafka(), new StringSerializer(), new ByteArraySerializer())) {
+      String topic = cluster.config().name(Topic.SUBMISSIONS);
       int partition = LogKeys.runPartition(run.id(), producer.partitionsFor(topic).size());
       producer.send(new ProducerRecord<>(topic, partition, run.id(), new byte[] {1, 2, 3})).get();
     }

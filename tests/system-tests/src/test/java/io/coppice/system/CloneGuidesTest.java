@@ -33,13 +33,13 @@ class CloneGuidesTest {
   @TempDir private Path directory;
 
   @Test
-  void runs(LocalCluster ring) throws Exception {
-    Map<String, String> cluster =
+  void runs(LocalCluster cluster) throws Exception {
+    Map<String, String> environment =
         Map.of(
-            "COPPICE_BOOTSTRAP", ring.cluster().bootstrapServers(),
-            "COPPICE_REGISTRY", ring.cluster().registryUrl());
+            "COPPICE_BOOTSTRAP", cluster.config().bootstrapServers(),
+            "COPPICE_REGISTRY", cluster.config().registryUrl());
     try (Guide guide = new Guide("docs/runs.md");
-        Machine operator = inClone(cluster)) {
+        Machine operator = inClone(environment)) {
       assertThat(operator.shell(guide.next("example"))).contains("reconfigure-every");
       String page = Files.readString(Repository.file("docs/runs.md"));
       Files.writeString(operator.file("run.yaml"), page.split("```(yaml)?\n")[1]);
@@ -50,9 +50,9 @@ class CloneGuidesTest {
                   + " --model logistic --set pruning.initial=false --set agents.deadline=1h");
       start.await("waits for agents");
 
-      RunDefinition run = ring.kafka().find(Optional.of("mnist-1")).orElseThrow();
-      List.of("south-1", "south-2", "south-3").forEach(agent -> ring.startAgent(run, agent));
-      try (HandmadeAgent slow = new HandmadeAgent(ring, run, "south-0")) {
+      RunDefinition run = cluster.kafka().find(Optional.of("mnist-1")).orElseThrow();
+      List.of("south-1", "south-2", "south-3").forEach(agent -> cluster.startAgent(run, agent));
+      try (HandmadeAgent slow = new HandmadeAgent(cluster, run, "south-0")) {
         slow.play(1);
         assertThat(operator.shell(guide.next("list"))).contains("mnist-1");
         assertThat(operator.shell(guide.next("status"))).contains("south-0");

@@ -27,8 +27,8 @@ class CommandsTest {
   private static Log kafka;
 
   @BeforeAll
-  static void open(LocalCluster ring) {
-    kafka = ring.kafka();
+  static void open(LocalCluster cluster) {
+    kafka = cluster.kafka();
   }
 
   @Test

@@ -67,7 +67,7 @@ class CuriousOperatorTest extends CoalitionStory {
   private void answerAll(String run, String answer) throws IOException {
     awaitAll(run, "its owner has not answered");
     for (Command join : joins.values()) {
-      join.await("Run " + run + " reads your data in a new way");
+      join.await("Run " + run + " preprocesses your data in a new way");
       join.answer(answer);
     }
   }

@@ -64,17 +64,18 @@ class DiskTamperTest {
     original = shared.resolve("log");
     Dataset train = SharedCluster.first(200, Split.TRAIN);
     Dataset test = SharedCluster.first(50, Split.TEST);
-    try (LocalCluster ring = new LocalCluster(train, test, shared.resolve("streams"), original)) {
+    try (LocalCluster cluster =
+        new LocalCluster(train, test, shared.resolve("streams"), original)) {
       RunDefinition run =
-          ring.define(
+          cluster.define(
               TestRuns.tiny(
                       "edited", ROUNDS, new Participation(2, 2, Definitions.NO_DEADLINE, null))
                   .setShardValues(SHARD_VALUES)
                   .build());
-      ring.startAgent(run, "agent-0");
-      ring.startAgent(run, "agent-1");
-      ring.finish(run);
-      records = ring.evidence(run);
+      cluster.startAgent(run, "agent-0");
+      cluster.startAgent(run, "agent-1");
+      cluster.finish(run);
+      records = cluster.evidence(run);
     }
   }
 

@@ -42,18 +42,18 @@ class EventfulRunTest {
   /** Joins and submits before it is asked, but is silent when it is. */
   private static final String HASTY = "hasty-8";
 
-  private LocalCluster ring;
+  private LocalCluster cluster;
   private RunDefinition run;
   private TransactionalWriter writer;
   private int attempts;
 
   @BeforeEach
   void start(LocalCluster shared) throws Exception {
-    ring = shared;
+    cluster = shared;
     run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("eventful", ROUNDS, new Participation(3, 2, 2000L, null)).build());
-    writer = new TransactionalWriter(ring.cluster(), "misdeeds", run.id());
+    writer = new TransactionalWriter(cluster.config(), "misdeeds", run.id());
   }
 
   @AfterEach
@@ -64,19 +64,20 @@ class EventfulRunTest {
   @Test
   void runWithManyFaultsVerifies() throws Exception {
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
-    ring.await(run, "agent-2 takes part", l -> l.hasClosed(1) && !l.roundsOf("agent-2").isEmpty());
-    ring.stopAgent("agent-2");
-    ring.await(run, "a round without agent-2", EventfulRunTest::hasLeftOutAgent2);
-    ring.stopAgent("agent-1");
-    RunLog log = ring.await(run, "a round with agent-0 alone", EventfulRunTest::waitsForAQuorum);
+    cluster.await(
+        run, "agent-2 takes part", l -> l.hasClosed(1) && !l.roundsOf("agent-2").isEmpty());
+    cluster.stopAgent("agent-2");
+    cluster.await(run, "a round without agent-2", EventfulRunTest::hasLeftOutAgent2);
+    cluster.stopAgent("agent-1");
+    RunLog log = cluster.await(run, "a round with agent-0 alone", EventfulRunTest::waitsForAQuorum);
     misbehave(log);
     int lastBefore = log.closed().getLast().getRound();
     for (String agent : List.of("agent-1", "agent-2", "agent-9")) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
-    ring.finish(run);
+    cluster.finish(run);
 
     assertThat(log.roundsOf("agent-2"))
         .anyMatch(round -> round < lastBefore)
@@ -87,8 +88,8 @@ class EventfulRunTest {
     assertThat(log.events(AgentAccepted.class))
         .filteredOn(accepted -> accepted.getAgentId().equals("agent-0"))
         .extracting(AgentAccepted::getPublicKey)
-        .containsOnly(Signatures.encode(ring.keys("agent-0").getPublic()));
-    assertThat(ring.evidence(run).all(Topic.REJECTS))
+        .containsOnly(Signatures.encode(cluster.keys("agent-0").getPublic()));
+    assertThat(cluster.evidence(run).all(Topic.REJECTS))
         .extracting(record -> ((RejectedRecord) record.value()).getReason())
         .contains(RejectReason.UNTRUSTED_KEY, RejectReason.MALFORMED);
     List<UpdateRejected> rejections = log.events(UpdateRejected.class);
@@ -96,7 +97,7 @@ class EventfulRunTest {
         .filteredOn(rejected -> rejected.getAgentId().equals(CHEAT))
         .extracting(UpdateRejected::getReason)
         .contains(RejectReason.INCOMPLETE);
-    Verification verification = ring.verify(run);
+    Verification verification = cluster.verify(run);
     assertThat(verification.rounds()).isEqualTo(ROUNDS);
     assertThat(verification.rejected()).isEqualTo(rejections.size());
     assertThat(verification.updates())
@@ -130,7 +131,7 @@ class EventfulRunTest {
     expect(RejectReason.NOT_A_PARTICIPANT, update(log, HASTY, round).signed(key(HASTY)));
     join(HASTY, HASTY);
     join(CHEAT, CHEAT);
-    ring.await(
+    cluster.await(
         run,
         "others are asked",
         l ->
@@ -153,7 +154,7 @@ class EventfulRunTest {
     update(log, CHEAT, round)
         .signed(key(CHEAT))
         .submittedUnder(run.id() + "/" + CHEAT)
-        .send(writer, ring.serdes(), shard -> true);
+        .send(writer, cluster.serdes(), shard -> true);
 
     join("agent-0", CHEAT);
     UpdateSubmitted honest = submission(log, "agent-0", round).orElseThrow();
@@ -169,11 +170,11 @@ class EventfulRunTest {
     // The last one remains until the round closes without it.
     update(log, CHEAT, round)
         .signed(key(CHEAT))
-        .send(writer, ring.serdes(), shard -> shard.getShard() != 1);
+        .send(writer, cluster.serdes(), shard -> shard.getShard() != 1);
   }
 
   private PrivateKey key(String agent) {
-    return ring.keys(agent).getPrivate();
+    return cluster.keys(agent).getPrivate();
   }
 
   private HandmadeUpdate update(RunLog log, String agent, int round) {
@@ -185,12 +186,12 @@ class EventfulRunTest {
   }
 
   private void expect(RejectReason reason, HandmadeUpdate update) throws InterruptedException {
-    update.send(writer, ring.serdes(), shard -> true);
+    update.send(writer, cluster.serdes(), shard -> true);
     await(reason, update.submission());
   }
 
   private void await(RejectReason reason, UpdateSubmitted submission) throws InterruptedException {
-    ring.await(
+    cluster.await(
         run,
         reason + " for " + submission.getAgentId(),
         log ->
@@ -205,12 +206,12 @@ class EventfulRunTest {
 
   private void resend(UpdateSubmitted submission) {
     writer.begin();
-    writer.sendByRun(Topic.SUBMISSIONS, ring.serdes().submissions, run.id(), submission);
+    writer.sendByRun(Topic.SUBMISSIONS, cluster.serdes().submissions, run.id(), submission);
     writer.commit();
   }
 
   /** Joins under an agent's name with the key of an owner. */
   private void join(String agent, String owner) {
-    ring.join(writer, run, agent, ring.keys(owner), 10, 10);
+    cluster.join(writer, run, agent, cluster.keys(owner), 10, 10);
   }
 }

@@ -25,18 +25,18 @@ class ExclusionTest {
   private static final int ROUNDS = 5;
 
   @Test
-  void anExcludedAgentTakesNoFurtherPart(LocalCluster ring) throws Exception {
+  void anExcludedAgentTakesNoFurtherPart(LocalCluster cluster) throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny(
                     "excluding", ROUNDS, new Participation(3, 2, Definitions.NO_DEADLINE, null))
                 .build());
-    HandmadeAgent slow = new HandmadeAgent(ring, run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    ring.startAgent(run, "agent-2");
+    HandmadeAgent slow = new HandmadeAgent(cluster, run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    cluster.startAgent(run, "agent-2");
     slow.play(2);
-    ring.kafka().command(run.id(), RunAction.EXCLUDE, "agent-1", "swapped labels", "ann@desk");
-    RunLog log = ring.await(run, "the exclusion", l -> !l.events(AgentExcluded.class).isEmpty());
+    cluster.kafka().command(run.id(), RunAction.EXCLUDE, "agent-1", "swapped labels", "ann@desk");
+    RunLog log = cluster.await(run, "the exclusion", l -> !l.events(AgentExcluded.class).isEmpty());
     slow.finish();
     slow.close();
     log.readOn();
@@ -45,7 +45,7 @@ class ExclusionTest {
     assertThat(last).isLessThan(ROUNDS - 1);
     assertThat(log.roundsOf("agent-2")).hasSize(ROUNDS);
 
-    MemoryEvidence evidence = ring.evidence(run);
+    MemoryEvidence evidence = cluster.evidence(run);
     assertThat(evidence.verify().violation()).isEmpty();
     LogRecord command = evidence.all(Topic.COMMANDS).getFirst();
     MemoryEvidence without = evidence.copy();
@@ -67,7 +67,7 @@ class ExclusionTest {
         .contains("but it was the turn of [agent-0, agent-2]");
 
     List<Place> places =
-        new BenefitReplay(evidence, run, run.fit(ring.share("agent-2"))).ranking(1, round -> {});
+        new BenefitReplay(evidence, run, run.fit(cluster.share("agent-2"))).ranking(1, round -> {});
     assertThat(places)
         .extracting(Place::agent)
         .containsExactlyInAnyOrder("agent-0", "agent-1", "agent-2");

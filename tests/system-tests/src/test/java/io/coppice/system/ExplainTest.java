@@ -69,14 +69,14 @@ class ExplainTest {
 
   private static final int DECIDED = 4;
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   /** A finished run of prunefl, with masks decided after rounds 2 and 4. */
   private static RunLog prunefl;
 
   @BeforeAll
   static void open(LocalCluster shared) throws Exception {
-    ring = shared;
+    cluster = shared;
     prunefl =
         finish(
             scheduled(
@@ -95,16 +95,16 @@ class ExplainTest {
   }
 
   private static RunLog finish(TrainingRun run, int agents) throws Exception {
-    RunDefinition definition = ring.define(run);
+    RunDefinition definition = cluster.define(run);
     for (int a = 0; a < agents; a++) {
-      ring.startAgent(definition, "agent-" + a);
+      cluster.startAgent(definition, "agent-" + a);
     }
-    return ring.finish(definition);
+    return cluster.finish(definition);
   }
 
   /** The log with some records changed or left out. Reading updates fails. */
   private static final class Altered implements EvidenceSource {
-    private final EvidenceSource log = new KafkaEvidence(ring.kafka());
+    private final EvidenceSource log = new KafkaEvidence(cluster.kafka());
     private final UnaryOperator<SpecificRecord> change;
 
     /**
@@ -375,25 +375,25 @@ class ExplainTest {
   @Test
   void namesRejectedAndSilentAgents() throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             scheduled(
                 TestRuns.tiny("rejecting", 1, new Participation(4, 2, 6000L, null))
                     .setPruning(noPruning())));
     join(run, "agent-2");
     join(run, "agent-3");
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    ring.await(run, "round 0", log -> log.open().isPresent());
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    cluster.await(run, "round 0", log -> log.open().isPresent());
     UpdateSubmitted greedy = Submissions.of(run.id(), 0, "agent-3");
     greedy.setWeight(1_000_000);
-    greedy.setSignature(Signatures.sign(greedy, ring.keys("agent-3").getPrivate()));
+    greedy.setSignature(Signatures.sign(greedy, cluster.keys("agent-3").getPrivate()));
     try (TransactionalWriter writer =
-        new TransactionalWriter(ring.cluster(), "agent-3", run.id())) {
+        new TransactionalWriter(cluster.config(), "agent-3", run.id())) {
       writer.begin();
-      writer.sendByRun(Topic.SUBMISSIONS, ring.serdes().submissions, run.id(), greedy);
+      writer.sendByRun(Topic.SUBMISSIONS, cluster.serdes().submissions, run.id(), greedy);
       writer.commit();
     }
-    ring.finish(run);
+    cluster.finish(run);
 
     Explanation explanation = explain(run, 0);
     Facts facts = explanation.facts();
@@ -431,11 +431,12 @@ class ExplainTest {
             .setJoinedAt(Instant.EPOCH)
             .setSampleCount(100)
             .setMaxWeight(100)
-            .setPublicKey(Signatures.encode(ring.keys(agent).getPublic()))
+            .setPublicKey(Signatures.encode(cluster.keys(agent).getPublic()))
             .build();
-    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), agent, run.id())) {
+    try (TransactionalWriter writer = new TransactionalWriter(cluster.config(), agent, run.id())) {
       writer.begin();
-      writer.sendByRun(Topic.AGENTS, ring.serdes().agents, LogKeys.agent(run.id(), agent), joined);
+      writer.sendByRun(
+          Topic.AGENTS, cluster.serdes().agents, LogKeys.agent(run.id(), agent), joined);
       writer.commit();
     }
   }

@@ -27,31 +27,31 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Whole runs with agents, an aggregator, a pruning service and a broker. Parts of the ring leave
+ * Whole runs with agents, an aggregator, a pruning service and a broker. Parts of the cluster leave
  * and return in the middle of a run. {@link Proof} recomputes every run from the agents' records.
  */
 @ExtendWith(SharedCluster.class)
 class FederationTest {
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   @Test
   void runIsRepeatedBitForBitAlthoughServicesAreReplaced() throws Exception {
     Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.prunefl("whole", 8, everybody)
                 .setInitialPruning(TestRuns.initialPruning())
                 .build());
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
-    RunLog log = ring.finish(run);
+    RunLog log = cluster.finish(run);
 
     theModelOfEveryCheckpointIsFoundByItsRound(log);
     assertThat(log.closed()).hasSize(9).allMatch(c -> c.getReason() == CloseReason.ALL_REPORTED);
@@ -74,7 +74,7 @@ class FederationTest {
     assertThat(log.roundsOf("agent-2")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
 
     RunDefinition again =
-        ring.define(
+        cluster.define(
             TestRuns.prunefl("whole-again", 8, everybody)
                 .setInitialPruning(TestRuns.initialPruning())
                 .build());
@@ -91,7 +91,7 @@ class FederationTest {
         .collect(Collectors.groupingBy(CheckpointShard::getRound))
         .forEach(
             (next, checkpoint) -> {
-              RunModel model = RunModels.after(next - 1, ring.kafka(), run).orElseThrow();
+              RunModel model = RunModels.after(next - 1, cluster.kafka(), run).orElseThrow();
               assertThat(model.round()).isEqualTo(next - 1);
               Checkpoints.Collector collector = new Checkpoints.Collector();
               checkpoint.forEach(collector::add);
@@ -101,7 +101,7 @@ class FederationTest {
               assertThat(LogTensors.toLog(model.mask()))
                   .isEqualTo(log.masks().get(model.maskVersion()).getLayers());
             });
-    RunModel newest = RunModels.newest(ring.kafka(), run).orElseThrow();
+    RunModel newest = RunModels.newest(cluster.kafka(), run).orElseThrow();
     assertThat(newest.round()).isEqualTo(run.lastRound());
     assertThat(newest.maskVersion()).isEqualTo(log.masks().size() - 1);
   }
@@ -112,14 +112,14 @@ class FederationTest {
     int steps = 60_000;
     int never = Integer.MAX_VALUE;
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("weak", 2, new Participation(2, 2, 20L, null))
                 .setTraining(Definitions.training(steps, 1, 1e-3, 1.0))
                 .setInitialPruning(new InitialPruning(20, never, 500, 500, 0.0, 0.1, never, 3000L))
                 .build());
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    RunLog log = ring.finish(run);
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    RunLog log = cluster.finish(run);
 
     assertThat(log.joins().stream().filter(join -> join.getCostProfile() != null))
         .as("those that have offered initial pruning to others")
@@ -128,7 +128,7 @@ class FederationTest {
     assertThat(log.closed().getLast().getContributors())
         .hasSize(2)
         .allMatch(one -> one.getWeight() < steps);
-    try (RunView view = new RunView(ring.kafka(), run).readHistory()) {
+    try (RunView view = new RunView(cluster.kafka(), run).readHistory()) {
       assertThat(RunStatus.of(view).slow().values())
           .hasSize(2)
           .allMatch(text -> text.endsWith("of the steps of round 1"));
@@ -137,22 +137,22 @@ class FederationTest {
 
   /** Sends the same updates to a second run, whose services are replaced on the way. */
   private static RunLog repeatWithRestarts(RunLog original, RunDefinition copy) throws Exception {
-    try (Resubmission updates = new Resubmission(ring, original, copy)) {
+    try (Resubmission updates = new Resubmission(cluster, original, copy)) {
       updates.submitThrough(0);
-      ring.stopPruning();
-      ring.startPruning();
+      cluster.stopPruning();
+      cluster.startPruning();
       updates.submitThrough(2);
       updates.awaitRound();
-      ring.stopAggregator();
+      cluster.stopAggregator();
       updates.submit(); // while nobody aggregates
-      ring.startAggregator();
+      cluster.startAggregator();
       updates.submitThrough(5);
-      ring.stopAggregator();
-      ring.deleteAggregatorState();
-      ring.startAggregator();
+      cluster.stopAggregator();
+      cluster.deleteAggregatorState();
+      cluster.startAggregator();
       updates.submitThrough(copy.lastRound());
     }
-    return ring.finish(copy);
+    return cluster.finish(copy);
   }
 
   private record Block(int round, ShardKind kind, int shard, ByteBuffer values) {}

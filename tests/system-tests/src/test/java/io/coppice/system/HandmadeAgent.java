@@ -14,7 +14,7 @@ import java.util.Optional;
  */
 final class HandmadeAgent implements AutoCloseable {
 
-  private final TestCluster ring;
+  private final TestCluster cluster;
   private final RunDefinition run;
   private final String id;
   private final KeyPair keys = Signatures.newKeyPair();
@@ -23,12 +23,12 @@ final class HandmadeAgent implements AutoCloseable {
   private int sent;
 
   /** Joins a run. */
-  HandmadeAgent(TestCluster ring, RunDefinition run, String id) {
-    this.ring = ring;
+  HandmadeAgent(TestCluster cluster, RunDefinition run, String id) {
+    this.cluster = cluster;
     this.run = run;
     this.id = id;
-    this.writer = new TransactionalWriter(ring.cluster(), id, run.id());
-    ring.join(writer, run, id, keys, 10, 10);
+    this.writer = new TransactionalWriter(cluster.config(), id, run.id());
+    cluster.join(writer, run, id, keys, 10, 10);
   }
 
   TransactionalWriter writer() {
@@ -37,7 +37,7 @@ final class HandmadeAgent implements AutoCloseable {
 
   /** An update for a round that changes nothing. It is not signed yet. */
   HandmadeUpdate update(RoundOpened open) {
-    RunLog log = ring.log(run);
+    RunLog log = cluster.log(run);
     MaskPublished mask =
         log.masks().stream()
             .filter(m -> m.getVersion() == open.getMaskVersion())
@@ -51,7 +51,7 @@ final class HandmadeAgent implements AutoCloseable {
   }
 
   void send(HandmadeUpdate update) {
-    update.send(writer, ring.serdes(), shard -> true);
+    update.send(writer, cluster.serdes(), shard -> true);
   }
 
   /** The open round, if it asks this agent and has no answer yet. */
@@ -62,7 +62,8 @@ final class HandmadeAgent implements AutoCloseable {
 
   /** Waits until a round needs only this agent's update, and returns the round. */
   int awaitOthers() {
-    return ring.await(
+    return cluster
+        .await(
             run,
             "a round waits for " + id + " only",
             log ->
@@ -80,7 +81,7 @@ final class HandmadeAgent implements AutoCloseable {
 
   /** Waits for the next round that asks this agent, answers it and returns its number. */
   int answer() {
-    RunLog log = ring.await(run, "a round asks " + id, l -> question(l).isPresent());
+    RunLog log = cluster.await(run, "a round asks " + id, l -> question(l).isPresent());
     RoundOpened open = question(log).orElseThrow();
     send(sign(update(open)));
     answered = open.getRound();
@@ -94,7 +95,7 @@ final class HandmadeAgent implements AutoCloseable {
       last = answer();
     }
     int closed = last;
-    ring.await(run, "round " + last + " is closed", log -> log.hasClosed(closed));
+    cluster.await(run, "round " + last + " is closed", log -> log.hasClosed(closed));
   }
 
   /** Answers all remaining rounds, and verifies the run. */
@@ -102,7 +103,7 @@ final class HandmadeAgent implements AutoCloseable {
     while (answered < run.lastRound()) {
       answer();
     }
-    return ring.finish(run);
+    return cluster.finish(run);
   }
 
   @Override

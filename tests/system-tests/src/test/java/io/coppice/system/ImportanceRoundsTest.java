@@ -40,26 +40,26 @@ class ImportanceRoundsTest {
   private static final int UPLOAD = TestRuns.RECONFIGURE_EVERY;
 
   @Test
-  void uploadCoversOneRoundOrAllSinceTheLast(LocalCluster ring) throws Exception {
-    RunLog everyRound = finished(ring, "every-round", ImportanceRounds.EVERY_ROUND);
-    RunLog lastRound = finished(ring, "last-round", ImportanceRounds.LAST_ROUND);
-    Dataset own = ring.share(AGENT);
+  void uploadCoversOneRoundOrAllSinceTheLast(LocalCluster cluster) throws Exception {
+    RunLog everyRound = finished(cluster, "every-round", ImportanceRounds.EVERY_ROUND);
+    RunLog lastRound = finished(cluster, "last-round", ImportanceRounds.LAST_ROUND);
+    Dataset own = cluster.share(AGENT);
 
     assertThat(uploaded(everyRound)).isEqualTo(expected(everyRound.run(), own, 0));
     assertThat(uploaded(lastRound)).isEqualTo(expected(lastRound.run(), own, UPLOAD));
     assertThat(uploaded(lastRound)).isNotEqualTo(uploaded(everyRound));
   }
 
-  private static RunLog finished(LocalCluster ring, String id, ImportanceRounds importance)
+  private static RunLog finished(LocalCluster cluster, String id, ImportanceRounds importance)
       throws InterruptedException {
     TrainingRun.Builder run =
         TestRuns.tiny(id, UPLOAD + 1, new Participation(1, 1, Definitions.NO_DEADLINE, null));
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // as expected() adds the updates
     run.getTraining().setServerLearningRate(1);
     run.setPruning(PruningPolicy.newBuilder(run.getPruning()).setImportance(importance).build());
-    RunDefinition definition = ring.define(run.build());
-    ring.startAgent(definition, AGENT);
-    return ring.finish(definition);
+    RunDefinition definition = cluster.define(run.build());
+    cluster.startAgent(definition, AGENT);
+    return cluster.finish(definition);
   }
 
   private static List<ByteBuffer> uploaded(RunLog log) {

@@ -40,15 +40,15 @@ class ImportedNetworkTest {
   private static final Path FILE =
       Repository.file("core/learning/src/test/resources/onnx/nhwc_input.onnx");
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
   private static RunLog trained;
   private static MemoryEvidence original;
 
   @BeforeAll
   static void train(LocalCluster shared) throws Exception {
-    ring = shared;
+    cluster = shared;
     trained = run("imported", draft(FILE));
-    original = ring.evidence(trained.run());
+    original = cluster.evidence(trained.run());
   }
 
   private static RunDraft draft(Path file) {
@@ -67,10 +67,10 @@ class ImportedNetworkTest {
 
   private static RunLog run(String id, RunDraft draft) throws Exception {
     TrainingRun definition = draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
-    RunDefinition run = ring.kafka().define(definition, draft.weights(definition));
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    return ring.finish(run);
+    RunDefinition run = cluster.kafka().define(definition, draft.weights(definition));
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    return cluster.finish(run);
   }
 
   @Test
@@ -88,9 +88,9 @@ class ImportedNetworkTest {
   @Test
   void exportsItsModelAndContinuesAsSmall(@TempDir Path directory) throws Exception {
     RunDefinition run = trained.run();
-    RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
+    RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
     Path file = directory.resolve("pruned.onnx");
-    OnnxFile.write(TrainedModels.of(ring.kafka(), run, model), "1.2.3", file);
+    OnnxFile.write(TrainedModels.of(cluster.kafka(), run, model), "1.2.3", file);
     OnnxNetwork pruned = OnnxNetwork.read(file);
     assertThat(pruned.sampleShape()).isEqualTo(OnnxNetwork.read(FILE).sampleShape());
     float[] parameters = model.parameters().clone();
@@ -108,7 +108,7 @@ class ImportedNetworkTest {
   @Test
   void bundleVerifiesWithoutTheLog(@TempDir Path directory) throws Exception {
     Path bundle = directory.resolve("bundle");
-    try (EvidenceSource log = new KafkaEvidence(ring.kafka())) {
+    try (EvidenceSource log = new KafkaEvidence(cluster.kafka())) {
       new BundleWriter(log, "a test", "0").write(trained.run(), bundle, fraction -> {});
     }
     try (BundleEvidence copy = BundleEvidence.open(bundle)) {

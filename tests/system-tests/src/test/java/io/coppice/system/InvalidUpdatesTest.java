@@ -38,17 +38,17 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class InvalidUpdatesTest {
   private static final String VICTIM = "agent-1";
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   private static RunDefinition start(TrainingRun.Builder draft) throws InterruptedException {
-    RunDefinition run = ring.define(draft.build());
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, VICTIM);
+    RunDefinition run = cluster.define(draft.build());
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, VICTIM);
     return run;
   }
 
@@ -56,27 +56,28 @@ class InvalidUpdatesTest {
   void pageNamesSilentAndRejectedAgents() throws Exception {
     // Without the victim, no round closes before the test answers.
     RunDefinition run = start(TestRuns.tiny("page", 5, new Participation(3, 2, 5_000L, null)));
-    try (LiveLog page = new LiveLog(ring.kafka());
-        HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+    try (LiveLog page = new LiveLog(cluster.kafka());
+        HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.answer();
-      ring.stopAgent(VICTIM);
+      cluster.stopAgent(VICTIM);
       agent.answer(); // the victim may have been faster
       int played = agent.answer();
       RoundOpened open =
-          ring.await(
+          cluster
+              .await(
                   run,
                   "the next round is open",
                   log -> log.open().filter(o -> o.getRound() > played).isPresent())
               .open()
               .orElseThrow();
       agent.send(agent.sign(agent.update(open).with(0, Float.NaN)));
-      ring.await(
+      cluster.await(
           "the page names its invalid values",
           () -> trouble(page, run, "handmade").contains("NON_FINITE"));
-      ring.await(
+      cluster.await(
           "the page names the silence of the victim",
           () -> trouble(page, run, VICTIM).contains("has been silent"));
-      ring.startAgent(run, VICTIM);
+      cluster.startAgent(run, VICTIM);
       agent.finish();
     }
   }
@@ -99,11 +100,11 @@ class InvalidUpdatesTest {
             .setShardValues(600);
     draft.getTraining().setClip(true);
     RunDefinition run = start(draft);
-    ring.startAgent(run, "agent-2");
-    RoundClosed last = ring.finish(run).closed().getLast();
+    cluster.startAgent(run, "agent-2");
+    RoundClosed last = cluster.finish(run).closed().getLast();
 
     assertThat(last.getFactors()).hasSize(3).filteredOn(factor -> factor < 1).hasSize(1);
-    MemoryEvidence evidence = ring.evidence(run);
+    MemoryEvidence evidence = cluster.evidence(run);
     assertThat(evidence.verify().holds()).isTrue();
 
     // The operator mutes everybody in the last round, and makes the aggregates fit.
@@ -128,15 +129,15 @@ class InvalidUpdatesTest {
         start(
             TestRuns.tiny("bad-updates", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .setShardValues(600));
-    try (Saboteur saboteur = new Saboteur(ring, run)) {
-      ring.await(
+    try (Saboteur saboteur = new Saboteur(cluster, run)) {
+      cluster.await(
           run,
           "the end of the run, which the saboteur delays",
           log -> {
             saboteur.answer(log);
             return log.isComplete();
           });
-      RunLog log = ring.finish(run);
+      RunLog log = cluster.finish(run);
 
       assertThat(saboteur.isDone()).isTrue();
       assertThat(100 * saboteur.invalid().size()).isGreaterThan(log.submissions().size());
@@ -163,7 +164,7 @@ class InvalidUpdatesTest {
   private LogPosition placeOf(RejectedRecord rejected) {
     Topic topic =
         Stream.of(Topic.UPDATES, Topic.SUBMISSIONS)
-            .filter(t -> ring.cluster().name(t).equals(rejected.getTopic()))
+            .filter(t -> cluster.config().name(t).equals(rejected.getTopic()))
             .findFirst()
             .orElseThrow();
     return new LogPosition(topic, rejected.getPartition(), rejected.getOffset());

@@ -31,30 +31,30 @@ class KeysTest {
 
   private static final Participation BOTH = new Participation(2, 2, Definitions.NO_DEADLINE, null);
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   @Test
   void rejectsASecondAgentWithTheSameIdAndAnotherKey() throws Exception {
-    RunDefinition run = ring.define(TestRuns.tiny("pinned", 12, BOTH).build());
-    AgentKey first = new AgentKey(ring.keys("agent-1"), Optional.empty());
-    ring.startAgent(run, "agent-0");
-    AgentRunner owner = ring.startAgent(run, "agent-1", first);
-    ring.await(run, "a round", log -> log.hasClosed(0));
+    RunDefinition run = cluster.define(TestRuns.tiny("pinned", 12, BOTH).build());
+    AgentKey first = new AgentKey(cluster.keys("agent-1"), Optional.empty());
+    cluster.startAgent(run, "agent-0");
+    AgentRunner owner = cluster.startAgent(run, "agent-1", first);
+    cluster.await(run, "a round", log -> log.hasClosed(0));
 
     AgentKey other = newKey();
     refuses(
-        ring.startAgent(run, "agent-1", other),
+        cluster.startAgent(run, "agent-1", other),
         "In run pinned, the key of agent agent-1 is %s, not %s. This agent signs with a key in memory;"
             + " use the right --key-file, or another --id.",
         first.fingerprint(),
         other.fingerprint());
 
-    RunLog log = ring.finish(run);
+    RunLog log = cluster.finish(run);
     owner.join();
     assertThat(owner.failures()).isZero();
     assertThat(log.joins()).extracting(AgentJoined::getPublicKey).doesNotContain(other.publicKey());
@@ -66,13 +66,13 @@ class KeysTest {
   @Test
   void onlyOneOfTwoAgentsWithTheSameIdTakesPart() throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("twins", 10, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
     List<AgentKey> keys = List.of(newKey(), newKey());
     List<AgentRunner> twins =
-        keys.stream().map(key -> ring.startAgent(run, "twin-0", key)).toList();
-    RunLog log = ring.finish(run);
+        keys.stream().map(key -> cluster.startAgent(run, "twin-0", key)).toList();
+    RunLog log = cluster.finish(run);
     for (AgentRunner twin : twins) {
       twin.join();
     }
@@ -89,7 +89,7 @@ class KeysTest {
   @Test
   void onlyTrustedAgentsTakePart() throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("trusted", 4, BOTH)
                 .setTrustedKeys(
                     Stream.of("agent-0", "agent-1")
@@ -98,14 +98,14 @@ class KeysTest {
                 .build());
     AgentKey other = newKey();
     refuses(
-        ring.startAgent(run, "agent-0", other),
+        cluster.startAgent(run, "agent-0", other),
         "In run trusted, the key of agent agent-0 is %s, not %s.",
-        AgentKey.inMemory(ring.keys("agent-0")).fingerprint(),
+        AgentKey.inMemory(cluster.keys("agent-0")).fingerprint(),
         other.fingerprint());
-    refuses(ring.startAgent(run, "agent-2", other), "Run trusted does not trust agent agent-2.");
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    RunLog log = ring.finish(run);
+    refuses(cluster.startAgent(run, "agent-2", other), "Run trusted does not trust agent agent-2.");
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    RunLog log = cluster.finish(run);
     assertThat(log.joins()).extracting(AgentJoined::getPublicKey).doesNotContain(other.publicKey());
   }
 
@@ -123,6 +123,6 @@ class KeysTest {
   }
 
   private static ByteBuffer publicKey(String id) {
-    return Signatures.encode(ring.keys(id).getPublic());
+    return Signatures.encode(cluster.keys(id).getPublic());
   }
 }

@@ -23,13 +23,13 @@ class LimitedLinkTest {
   private static final double CLOCK_DRIFT = 0.99;
 
   @Test
-  void roundTakesAtLeastItsTimeOnTheLink(LocalCluster ring) throws Exception {
+  void roundTakesAtLeastItsTimeOnTheLink(LocalCluster cluster) throws Exception {
     Participation two = new Participation(2, 2, Definitions.NO_DEADLINE, null);
-    RunDefinition run = ring.define(TestRuns.tiny("limited-link", 4, two).build());
-    ring.startAgent(run, "agent-0", DeviceLink.limited("1mbit"));
-    ring.startAgent(run, "agent-1", DeviceLink.limited("1mbit"));
-    ring.finish(run);
-    try (RunView view = new RunView(ring.kafka(), run).readHistory()) {
+    RunDefinition run = cluster.define(TestRuns.tiny("limited-link", 4, two).build());
+    cluster.startAgent(run, "agent-0", DeviceLink.limited("1mbit"));
+    cluster.startAgent(run, "agent-1", DeviceLink.limited("1mbit"));
+    cluster.finish(run);
+    try (RunView view = new RunView(cluster.kafka(), run).readHistory()) {
       List<RoundProgress> rounds = view.rounds();
       assertThat(rounds).hasSize(4);
       for (RoundProgress round : rounds.subList(1, 4)) { // agents read the first model before it

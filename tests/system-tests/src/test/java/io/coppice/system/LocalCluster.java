@@ -40,8 +40,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A ring in the test's own process, with an embedded broker. Its parts can stop and start while a
- * run continues.
+ * A cluster in the test's own process, with an embedded broker. Its parts can stop and start while
+ * a run continues.
  */
 final class LocalCluster extends TestCluster {
 
@@ -65,7 +65,7 @@ final class LocalCluster extends TestCluster {
   private PruningService pruning;
 
   /**
-   * A ring that deletes its log when it closes.
+   * A cluster that deletes its log when it closes.
    *
    * @param streams the aggregator's state directory
    */
@@ -101,8 +101,8 @@ final class LocalCluster extends TestCluster {
     aggregator =
         new AggregatorService(
             new AggregatorConfig(
-                cluster(),
-                AggregatorConfig.applicationId(cluster().topicPrefix()),
+                config(),
+                AggregatorConfig.applicationId(config().topicPrefix()),
                 streams,
                 1,
                 COMMIT_INTERVAL,
@@ -158,7 +158,7 @@ final class LocalCluster extends TestCluster {
     agents.put(id, startAgent(run, id, AgentKey.inMemory(keys(id)), itsLink));
   }
 
-  /** Starts an agent that may be a second one with this id. The test or the ring stops it. */
+  /** Starts an agent that may be a second one with this id. The test or the cluster stops it. */
   AgentRunner startAgent(RunDefinition run, String id, AgentKey key) {
     return startAgent(run, id, key, link);
   }
@@ -178,7 +178,7 @@ final class LocalCluster extends TestCluster {
     return runner;
   }
 
-  /** Starts an agent that has an owner. The test or the ring stops it. */
+  /** Starts an agent that has an owner. The test or the cluster stops it. */
   AgentRunner startAgent(RunDefinition run, AgentIdentity identity, Dataset data) {
     String id = identity.agentId();
     AgentRunner runner =
@@ -247,7 +247,7 @@ final class LocalCluster extends TestCluster {
     return train.subset(IntStream.iterate(first, i -> i < train.size(), i -> i + 10).toArray());
   }
 
-  /** Stops all agents and keepers, and finishes their runs. The next test finds an idle ring. */
+  /** Stops all agents and keepers, and finishes their runs. The next test finds an idle cluster. */
   void tidyUp() throws InterruptedException {
     started.forEach(AgentRunner::stop);
     started.forEach(AgentRunner::close);

@@ -50,20 +50,20 @@ class ManyPartnersTest {
   private final List<PartnerNode> running = new ArrayList<>();
 
   @TempDir private Path directory;
-  private LocalCluster ring;
+  private LocalCluster cluster;
   private Coalition coalition;
   private RelayServer relay;
 
   @BeforeEach
   void open() throws Exception {
     Dataset test = Datasets.open(table("operator"), Split.TEST);
-    ring = new LocalCluster(test, test, directory.resolve("streams"));
+    cluster = new LocalCluster(test, test, directory.resolve("streams"));
     try (ServerSocket socket = new ServerSocket(0)) {
       coalition =
           Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
     }
     Door door = Door.open(coalition, coalition.address().getPort()).narrowed();
-    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    relay = new RelayServer(cluster.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
   }
 
   @AfterEach
@@ -71,7 +71,7 @@ class ManyPartnersTest {
 
     stop(running);
     relay.close();
-    ring.close();
+    cluster.close();
   }
 
   private static void stop(List<PartnerNode> nodes) throws InterruptedException {
@@ -132,18 +132,19 @@ class ManyPartnersTest {
     CommandRun start =
         assertTimeoutPreemptively(
             Await.LIMIT,
-            () -> ring.command("run start --coalition " + coalition.directory() + " " + options));
+            () ->
+                cluster.command("run start --coalition " + coalition.directory() + " " + options));
     return start.out() + start.err();
   }
 
   private RunDefinition run(String id) {
-    return ring.kafka().find(Optional.of(id)).orElseThrow();
+    return cluster.kafka().find(Optional.of(id)).orElseThrow();
   }
 
   private RunLog finish(String id) throws InterruptedException {
     RunDefinition run = run(id);
     RunLog log =
-        ring.await(
+        cluster.await(
             run,
             "the run is complete",
             found -> {
@@ -152,7 +153,7 @@ class ManyPartnersTest {
                       assertThat(member.output.toString()).doesNotContain("The question is kept"));
               return found.isComplete();
             });
-    assertThat(ring.verify(run).holds()).isTrue();
+    assertThat(cluster.verify(run).holds()).isTrue();
     return log;
   }
 
@@ -163,9 +164,10 @@ class ManyPartnersTest {
         .filter(shard -> !shard.getAgentId().startsWith(member.home.partner()))
         .map(
             shard ->
-                ring.serdes()
+                cluster
+                    .serdes()
                     .updates
-                    .serialize(Topic.UPDATES.name(ring.cluster().topicPrefix()), shard))
+                    .serialize(Topic.UPDATES.name(cluster.config().topicPrefix()), shard))
         .map(value -> Digests.sha256(value))
         .filter(digest -> Files.exists(member.home.file("record-cache").resolve(digest)))
         .count();
@@ -213,7 +215,7 @@ class ManyPartnersTest {
     // Five leave after they have joined, and five never come.
     join(members.subList(0, 25));
     RunDefinition run = run("thirty");
-    ring.await(
+    cluster.await(
         run,
         "agents and keepers have joined",
         log ->
@@ -224,7 +226,7 @@ class ManyPartnersTest {
                     .count()
                 == 25);
     stop(running.subList(20, 25));
-    assertThat(ring.command("run resume thirty").err()).isEmpty();
+    assertThat(cluster.command("run resume thirty").err()).isEmpty();
 
     assertThat(finish("thirty").closed())
         .hasSize(3)

@@ -34,14 +34,14 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class MeasuredCostTest {
 
   @Test
-  void masksUseTheMeasuredCostOfTheFleet(LocalCluster ring) throws Exception {
+  void masksUseTheMeasuredCostOfTheFleet(LocalCluster cluster) throws Exception {
     RunDefinition run =
-        ring.define(TestRuns.measured("measured", 5, new Participation(3, 3, 1000L, null)));
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    HandmadeAgent unmeasured = new HandmadeAgent(ring, run, "unmeasured");
+        cluster.define(TestRuns.measured("measured", 5, new Participation(3, 3, 1000L, null)));
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    HandmadeAgent unmeasured = new HandmadeAgent(cluster, run, "unmeasured");
     unmeasured.play(3);
-    RunLog log = ring.await(run, "a decision", l -> !decisions(l).isEmpty());
+    RunLog log = cluster.await(run, "a decision", l -> !decisions(l).isEmpty());
     MaskPublished first = decisions(log).getFirst();
     assertThat(log.joins())
         .extracting(AgentJoined::getAgentId)
@@ -66,8 +66,8 @@ class MeasuredCostTest {
                 1.0));
 
     // Two agents that never train: one is slow, the other has measured nonsense.
-    join(ring, run, "slow", new CostProfile(900.0, Collections.nCopies(3, 1e-3), 1e3));
-    join(ring, run, "nonsense", new CostProfile(Double.NaN, Collections.nCopies(3, 1.0), 1.0));
+    join(cluster, run, "slow", new CostProfile(900.0, Collections.nCopies(3, 1e-3), 1e3));
+    join(cluster, run, "nonsense", new CostProfile(Double.NaN, Collections.nCopies(3, 1.0), 1.0));
     unmeasured.finish();
     unmeasured.close();
 
@@ -79,7 +79,7 @@ class MeasuredCostTest {
         .filteredOn(mask -> mask.getOrigin() != MaskOrigin.RECONFIGURATION)
         .allMatch(mask -> mask.getCost() == null);
 
-    try (RunView view = new RunView(ring.kafka(), run)) {
+    try (RunView view = new RunView(cluster.kafka(), run)) {
       while (!view.hasReadHistory()) {
         view.poll(Duration.ofMillis(100));
       }
@@ -87,8 +87,8 @@ class MeasuredCostTest {
       assertThat(view.rounds()).hasSize(5).allMatch(round -> round.estimatedSeconds() > 900);
     }
 
-    assertThat(ring.verify(run).masks()).isEqualTo(decisions(log).size());
-    MemoryEvidence forged = ring.evidence(run);
+    assertThat(cluster.verify(run).masks()).isEqualTo(decisions(log).size());
+    MemoryEvidence forged = cluster.evidence(run);
     var last = forged.all(Topic.MASKS).getLast();
     forged.change(
         last,
@@ -109,7 +109,7 @@ class MeasuredCostTest {
   }
 
   private static void join(
-      LocalCluster ring, RunDefinition run, String agent, CostProfile profile) {
+      LocalCluster cluster, RunDefinition run, String agent, CostProfile profile) {
     AgentJoined joined =
         AgentJoined.newBuilder()
             .setRunId(run.id())
@@ -118,11 +118,12 @@ class MeasuredCostTest {
             .setSampleCount(1)
             .setMaxWeight(1)
             .setCostProfile(profile)
-            .setPublicKey(Signatures.encode(ring.keys(agent).getPublic()))
+            .setPublicKey(Signatures.encode(cluster.keys(agent).getPublic()))
             .build();
-    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), agent, run.id())) {
+    try (TransactionalWriter writer = new TransactionalWriter(cluster.config(), agent, run.id())) {
       writer.begin();
-      writer.sendByRun(Topic.AGENTS, ring.serdes().agents, LogKeys.agent(run.id(), agent), joined);
+      writer.sendByRun(
+          Topic.AGENTS, cluster.serdes().agents, LogKeys.agent(run.id(), agent), joined);
       writer.commit();
     }
   }

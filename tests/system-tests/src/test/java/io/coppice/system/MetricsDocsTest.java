@@ -41,34 +41,34 @@ class MetricsDocsTest {
   @TempDir private Path memory;
 
   @Test
-  void docsHaveTheTableOfAllMetrics(LocalCluster ring) throws Exception {
+  void docsHaveTheTableOfAllMetrics(LocalCluster cluster) throws Exception {
     Participation both = new Participation(2, 2, Definitions.NO_DEADLINE, null);
     TrainingRun federated = measured("federated", 3, both);
     federated.setEvaluation(new Evaluation(1, EvaluationMode.FEDERATED, 0));
-    RunDefinition central = ring.define(measured("central", 5, both));
-    writeGarbage(ring, central);
-    ring.startAgent(central, "agent-0");
-    ring.await(central, "an agent", l -> has(l, AgentAccepted.class));
-    submitInTheNameOf("agent-0", ring, central);
-    ring.await(central, "the rejection", l -> has(l, UpdateRejected.class));
-    ring.startAgent(central, "agent-1");
-    ring.finishAmidMutants(central);
-    RunDefinition second = ring.define(federated);
-    ring.startAgent(second, "agent-0");
-    ring.startAgent(second, "agent-1");
-    ring.finishAmidMutants(second);
+    RunDefinition central = cluster.define(measured("central", 5, both));
+    writeGarbage(cluster, central);
+    cluster.startAgent(central, "agent-0");
+    cluster.await(central, "an agent", l -> has(l, AgentAccepted.class));
+    submitInTheNameOf("agent-0", cluster, central);
+    cluster.await(central, "the rejection", l -> has(l, UpdateRejected.class));
+    cluster.startAgent(central, "agent-1");
+    cluster.finishAmidMutants(central);
+    RunDefinition second = cluster.define(federated);
+    cluster.startAgent(second, "agent-0");
+    cluster.startAgent(second, "agent-1");
+    cluster.finishAmidMutants(second);
     Partners partners = new Partners("east", "north", "west");
     String[] agents = {"agent-0", "agent-1", "agent-2"};
     Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
     RunDefinition secret =
-        ring.define(ring.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
-    ring.startKeepers(partners, memory);
-    List.of(agents).forEach(agent -> ring.startAgent(secret, agent));
-    ring.finish(secret);
+        cluster.define(cluster.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
+    cluster.startKeepers(partners, memory);
+    List.of(agents).forEach(agent -> cluster.startAgent(secret, agent));
+    cluster.finish(secret);
 
-    try (AgentService bystander = ring.bystander("agent-2")) {
+    try (AgentService bystander = cluster.bystander("agent-2")) {
       assertThat(bystander.phases()).isEmpty();
-      String table = MetricTable.of(ring.scrape());
+      String table = MetricTable.of(cluster.scrape());
       Files.writeString(Path.of("target", "metrics.md"), table);
       assertThat(MetricTable.docs()).contains(table);
     }
@@ -85,11 +85,11 @@ class MetricsDocsTest {
   }
 
   /** Writes records that the aggregator rejects and readers of the run ignore. */
-  private static void writeGarbage(LocalCluster ring, RunDefinition run) throws Exception {
-    Map<String, Object> settings = ring.cluster().kafka();
+  private static void writeGarbage(LocalCluster cluster, RunDefinition run) throws Exception {
+    Map<String, Object> settings = cluster.config().kafka();
     try (KafkaProducer<byte[], byte[]> producer =
         new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
-      String masks = ring.cluster().name(Topic.MASKS);
+      String masks = cluster.config().name(Topic.MASKS);
       int partition = LogKeys.runPartition(run.id(), producer.partitionsFor(masks).size());
       producer
           .send(new ProducerRecord<>(masks, partition, run.id().getBytes(UTF_8), new byte[] {1, 2}))
@@ -98,13 +98,13 @@ class MetricsDocsTest {
   }
 
   /** Writes a submission without the agent's signature. */
-  private static void submitInTheNameOf(String agentId, LocalCluster ring, RunDefinition run) {
+  private static void submitInTheNameOf(String agentId, LocalCluster cluster, RunDefinition run) {
     try (TransactionalWriter writer =
-        new TransactionalWriter(ring.cluster(), "somebody-else", run.id())) {
+        new TransactionalWriter(cluster.config(), "somebody-else", run.id())) {
       writer.begin();
       writer.sendByRun(
           Topic.SUBMISSIONS,
-          ring.serdes().submissions,
+          cluster.serdes().submissions,
           run.id(),
           Submissions.of(run.id(), 0, agentId));
       writer.commit();

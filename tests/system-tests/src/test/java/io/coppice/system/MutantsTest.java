@@ -49,49 +49,50 @@ class MutantsTest {
       Set.of(Topic.ROUNDS, Topic.MASKS, Topic.CHECKPOINTS, Topic.AGGREGATES, Topic.IMPORTANCE);
 
   @Test
-  void agentsAndPruningServiceIgnoreInvalidRecords(LocalCluster ring) throws Exception {
+  void agentsAndPruningServiceIgnoreInvalidRecords(LocalCluster cluster) throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("mutants", 8, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .setShardValues(500)
                 .build());
     Map<String, KeyPair> keys = new HashMap<>();
     for (String agent : List.of("agent-0", "agent-1")) {
-      ring.startAgent(run, agent);
-      keys.put(agent, ring.keys(agent));
+      cluster.startAgent(run, agent);
+      keys.put(agent, cluster.keys(agent));
     }
 
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade");
-        Adversary adversary = new Adversary(ring.kafka(), ring.log(run), keys, Fuzzing.SEED)) {
+    try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade");
+        Adversary adversary =
+            new Adversary(cluster.kafka(), cluster.log(run), keys, Fuzzing.SEED)) {
       agent.play(4);
       agent.awaitOthers();
-      ring.await(run, "a checkpoint", log -> !log.checkpoints().isEmpty());
-      ring.stopAgent("agent-1");
+      cluster.await(run, "a checkpoint", log -> !log.checkpoints().isEmpty());
+      cluster.stopAgent("agent-1");
       adversary.write(WHILE_THE_RUN_WAITS);
-      assertThat(ring.kafka().find(Optional.of(run.id()))).contains(run);
+      assertThat(cluster.kafka().find(Optional.of(run.id()))).contains(run);
 
-      assertThat(ring.failures()).isZero();
-      ring.stopPruning();
-      ring.startPruning();
-      ring.startAgent(run, "agent-1");
+      assertThat(cluster.failures()).isZero();
+      cluster.stopPruning();
+      cluster.startPruning();
+      cluster.startAgent(run, "agent-1");
       agent.play(2);
       agent.answer();
       adversary.write(WHILE_IT_GOES_ON);
       agent.answer();
-      ring.finishAmidMutants(run);
+      cluster.finishAmidMutants(run);
 
-      assertThat(ring.failures()).isZero();
-      assertThat(ring.verify(run).violation()).as("the result of the audit").isPresent();
-      assertThat(ring.ignoredBy("agent-0")).isGreaterThan(PER_READER / 2);
-      assertThat(ring.ignoredBy("agent-1")).isGreaterThan(PER_READER);
-      assertThat(ring.ignoredByPruning()).isGreaterThan(PER_READER);
-      lateFollowersReportEveryMutant(ring, run, adversary);
+      assertThat(cluster.failures()).isZero();
+      assertThat(cluster.verify(run).violation()).as("the result of the audit").isPresent();
+      assertThat(cluster.ignoredBy("agent-0")).isGreaterThan(PER_READER / 2);
+      assertThat(cluster.ignoredBy("agent-1")).isGreaterThan(PER_READER);
+      assertThat(cluster.ignoredByPruning()).isGreaterThan(PER_READER);
+      lateFollowersReportEveryMutant(cluster, run, adversary);
     }
   }
 
   /** Followers that start after the end of the run must report every mutant that they read. */
   private static void lateFollowersReportEveryMutant(
-      LocalCluster ring, RunDefinition run, Adversary adversary) {
+      LocalCluster cluster, RunDefinition run, Adversary adversary) {
     Map<LogPosition, IgnoredRecord> told = new HashMap<>();
     RunFollower.Listener listener =
         new RunFollower.Listener() {
@@ -102,13 +103,17 @@ class MutantsTest {
         };
     try (RunFollower follower =
         new RunFollower(
-            ring.kafka(), run, FoldDetail.DECISIONS, RunFollower.Start.INITIAL_MODEL, listener)) {
+            cluster.kafka(),
+            run,
+            FoldDetail.DECISIONS,
+            RunFollower.Start.INITIAL_MODEL,
+            listener)) {
       while (!follower.isCaughtUp()) {
         follower.poll(Duration.ofMillis(250));
       }
       assertThat(follower.fold().nextRound()).isEqualTo(run.lastRound() + 1);
     }
-    try (RunFollower follower = new RunFollower(ring.kafka(), run, FoldDetail.MODEL, listener)) {
+    try (RunFollower follower = new RunFollower(cluster.kafka(), run, FoldDetail.MODEL, listener)) {
       while (!follower.isCaughtUp()) {
         follower.poll(Duration.ofMillis(250));
       }

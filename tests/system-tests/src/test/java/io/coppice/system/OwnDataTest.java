@@ -43,16 +43,16 @@ class OwnDataTest {
   @TempDir private Path directory;
 
   @Test
-  void agentsThatLackClassesTrainOneModel(LocalCluster ring) throws Exception {
-    RunDefinition run = ring.define(definition());
+  void agentsThatLackClassesTrainOneModel(LocalCluster cluster) throws Exception {
+    RunDefinition run = cluster.define(definition());
     SharedDevice device = new SharedDevice(1);
     try (AgentRunner first =
-            agent(ring, run, device, "table-0", "age,income,label", "old", "young");
+            agent(cluster, run, device, "table-0", "age,income,label", "old", "young");
         AgentRunner second =
-            agent(ring, run, device, "table-1", "income,age,label", "rich", "old");
+            agent(cluster, run, device, "table-1", "income,age,label", "rich", "old");
         AgentRunner third =
-            agent(ring, run, device, "table-2", "age,income,label", "old", "poor")) {
-      ring.finish(run);
+            agent(cluster, run, device, "table-2", "age,income,label", "old", "poor")) {
+      cluster.finish(run);
       first.join();
       second.join();
       third.join();
@@ -62,7 +62,7 @@ class OwnDataTest {
               "Run tables cannot use the data of agent table-2: "
                   + directory.resolve("table-2.csv")
                   + ":3: There is no class 'poor' in this run; its classes are young, rich, old.");
-      RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
+      RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
       Dataset all = table("all", "income,id,age,label", "rich", "young", "old");
       try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
         assertThat(evaluator.evaluate(model.parameters(), model.mask(), run.fit(all)).accuracy())
@@ -89,7 +89,7 @@ class OwnDataTest {
   }
 
   private AgentRunner agent(
-      LocalCluster ring,
+      LocalCluster cluster,
       RunDefinition run,
       SharedDevice device,
       String id,
@@ -99,7 +99,7 @@ class OwnDataTest {
     AgentData data = AgentData.of(table(id, header, classes));
     AgentRunner runner =
         new AgentRunner(
-            ring.kafka(),
+            cluster.kafka(),
             run,
             new AgentIdentity(
                 id, AgentKey.inMemory(Signatures.newKeyPair()), ConsentPolicy.of(Terms.TRIAL)),

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Runs the policies in the whole ring. A replay of the log must decide the same masks. {@link
+ * Runs the policies in the whole cluster. A replay of the log must decide the same masks. {@link
  * SeriesTest} has {@code units}.
  */
 @Tag("slow")
@@ -35,11 +35,11 @@ class PoliciesTest {
 
   private static final double DENSITY = 0.3;
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   /** A run of a small network with two agents, as the command would define it. */
@@ -59,12 +59,12 @@ class PoliciesTest {
   }
 
   private static RunLog finish(TrainingRun run) throws Exception {
-    RunDefinition definition = ring.define(run);
+    RunDefinition definition = cluster.define(run);
     for (int a = 0; a < run.getParticipation().getExpectedAgents(); a++) {
-      ring.startAgent(definition, "agent-" + a);
+      cluster.startAgent(definition, "agent-" + a);
     }
-    RunLog log = ring.finishAmidMutants(definition);
-    assertThat(ring.audit(definition).masks()).isEqualTo(log.masks().size() - 1);
+    RunLog log = cluster.finishAmidMutants(definition);
+    assertThat(cluster.audit(definition).masks()).isEqualTo(log.masks().size() - 1);
     return log;
   }
 
@@ -88,12 +88,12 @@ class PoliciesTest {
         MaskPublished.newBuilder(log.masks().getLast()).setVersion(2).setEffectiveRound(3).build();
     forged.setDigest(ContentDigest.of(forged));
     String id = log.run().id();
-    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), "forger", id)) {
+    try (TransactionalWriter writer = new TransactionalWriter(cluster.config(), "forger", id)) {
       writer.begin();
-      writer.sendByRun(Topic.MASKS, ring.serdes().masks, id, forged);
+      writer.sendByRun(Topic.MASKS, cluster.serdes().masks, id, forged);
       writer.commit();
     }
-    assertThat(ring.verify(log.run()).violation().orElseThrow().getMessage())
+    assertThat(cluster.verify(log.run()).violation().orElseThrow().getMessage())
         .startsWith("masks-")
         .endsWith("The run has no further mask.");
   }
@@ -114,22 +114,22 @@ class PoliciesTest {
 
   @Test
   void onlineResumesInANewPruningService() throws Exception {
-    RunDefinition run = ring.define(scheduled(definition("online", 16)));
+    RunDefinition run = cluster.define(scheduled(definition("online", 16)));
     for (int a = 0; a < 2; a++) {
-      ring.startAgent(run, "agent-" + a);
+      cluster.startAgent(run, "agent-" + a);
     }
-    ring.await(run, "a few decisions", log -> log.hasClosed(6));
-    ring.stopPruning();
-    ring.startPruning();
-    RunLog log = ring.finish(run);
+    cluster.await(run, "a few decisions", log -> log.hasClosed(6));
+    cluster.stopPruning();
+    cluster.startPruning();
+    RunLog log = cluster.finish(run);
     assertThat(log.masks()).hasSizeGreaterThan(10);
     assertThat(log.masks().getLast().getDensity()).isLessThan(1);
     assertThat(log.submissions()).anyMatch(submission -> submission.getProbe() != null);
 
     int checkpoints = log.checkpoints().size();
-    ring.stopPruning();
-    ring.startPruning();
-    ring.awaitPruningIdle();
+    cluster.stopPruning();
+    cluster.startPruning();
+    cluster.awaitPruningIdle();
     log.readOn();
     assertThat(log.checkpoints()).as("nothing was left to do").hasSize(checkpoints);
   }

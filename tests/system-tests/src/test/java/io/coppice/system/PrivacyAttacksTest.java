@@ -63,25 +63,25 @@ class PrivacyAttacksTest {
 
   private static final Partners PARTNERS = new Partners("east", "north", "west");
   @TempDir private static Path memory;
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
   private static RunLog open;
   private static RunLog secret;
 
   @BeforeAll
   static void runBoth(LocalCluster shared) throws Exception {
-    ring = shared;
-    ring.startKeepers(PARTNERS, memory);
+    cluster = shared;
+    cluster.startKeepers(PARTNERS, memory);
     open = play("attacked-open", false, ALL);
     secret = play("attacked-private", true, ALL);
-    ring.finish(secret.run());
+    cluster.finish(secret.run());
   }
 
   private static RunLog play(String id, boolean isPrivate, String... agents) throws Exception {
     RunDefinition run = define(id, isPrivate, agents);
     for (String agent : agents) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
-    RunLog log = ring.await(run, "the run is complete", RunLog::isComplete);
+    RunLog log = cluster.await(run, "the run is complete", RunLog::isComplete);
     log.readOn();
     return log;
   }
@@ -94,12 +94,12 @@ class PrivacyAttacksTest {
     definition.getPruning().setPolicy("none");
     definition.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // small checkpoints
     definition.getTraining().setServerLearningRate(1);
-    return ring.define(
-        isPrivate ? ring.makePrivate(definition, PARTNERS, ALL) : definition.build());
+    return cluster.define(
+        isPrivate ? cluster.makePrivate(definition, PARTNERS, ALL) : definition.build());
   }
 
   private static long images(float[] update) {
-    return DivisionAttack.imagesIn(update, open.run(), ring.share(VICTIM));
+    return DivisionAttack.imagesIn(update, open.run(), cluster.share(VICTIM));
   }
 
   @Test
@@ -163,16 +163,16 @@ class PrivacyAttacksTest {
     RunDefinition run = define("attacked-leftovers", true, ALL);
     for (String agent : ALL) {
       if (!agent.equals(VICTIM)) {
-        ring.startAgent(run, agent);
+        cluster.startAgent(run, agent);
       }
     }
-    try (PrivateAgent victim = new PrivateAgent(ring, run, VICTIM)) {
+    try (PrivateAgent victim = new PrivateAgent(cluster, run, VICTIM)) {
       ByteBuffer uncommitted = victim.abandon(0, update);
       ByteBuffer counted = victim.answer(0);
-      ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
+      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
       ByteBuffer late = victim.answer(0, update);
-      ring.finish(run);
-      try (RunLog everything = ring.uncommitted(run)) {
+      cluster.finish(run);
+      try (RunLog everything = cluster.uncommitted(run)) {
         everything.readOn();
         int[] base = numbers(everything, counted);
         for (ByteBuffer leftover : List.of(uncommitted, late)) {
@@ -266,7 +266,7 @@ class PrivacyAttacksTest {
    */
   @Test
   void roundsWithoutAnAgentShowItsClasses() {
-    Dataset share = ring.share(VICTIM);
+    Dataset share = cluster.share(VICTIM);
     Dataset zerosAndOnes =
         share.subset(IntStream.range(0, share.size()).filter(i -> share.label(i) < 2).toArray());
     ParameterTensor bias = open.run().layout().tensors().getLast();
@@ -308,7 +308,7 @@ class PrivacyAttacksTest {
   private static float[] sumOfStep(float[] model, int samples, String... agents) {
     float[] sum = new float[model.length];
     for (String agent : agents) {
-      add(sum, step(model, ring.share(agent), samples));
+      add(sum, step(model, cluster.share(agent), samples));
     }
     return sum;
   }
@@ -333,7 +333,7 @@ class PrivacyAttacksTest {
                 DivisionAttack.imagesIn(
                     sum,
                     open.run(),
-                    ring.share(agent).subset(IntStream.range(0, samples).toArray())))
+                    cluster.share(agent).subset(IntStream.range(0, samples).toArray())))
         .sum();
   }
 

@@ -29,29 +29,29 @@ import java.util.concurrent.atomic.AtomicReference;
 /** An agent of a private run that the test plays itself. */
 final class PrivateAgent implements AutoCloseable {
 
-  private final TestCluster ring;
+  private final TestCluster cluster;
   private final RunDefinition run;
   private final String id;
   private final KeyPair keys;
   private final float[] nothing;
   private TransactionalWriter writer;
 
-  PrivateAgent(TestCluster ring, RunDefinition run, String id) {
-    this.ring = ring;
+  PrivateAgent(TestCluster cluster, RunDefinition run, String id) {
+    this.cluster = cluster;
     this.run = run;
     this.id = id;
-    this.keys = ring.keys(id);
+    this.keys = cluster.keys(id);
     this.nothing = new float[run.layout().size()];
     this.writer = newWriter();
-    ring.join(writer, run, id, keys, 1, run.samplesPerRound());
+    cluster.join(writer, run, id, keys, 1, run.samplesPerRound());
   }
 
   private TransactionalWriter newWriter() {
-    return new TransactionalWriter(ring.cluster(), "test." + id, run.id());
+    return new TransactionalWriter(cluster.config(), "test." + id, run.id());
   }
 
   private RoundOpened awaitRound(int round) {
-    return ring
+    return cluster
         .await(
             run,
             "round " + round + " asks " + id,
@@ -66,10 +66,10 @@ final class PrivateAgent implements AutoCloseable {
   /** Waits, because a round may open before the last aggregates are visible. */
   private RunModel modelBefore(int round) {
     AtomicReference<RunModel> model = new AtomicReference<>();
-    ring.await(
+    cluster.await(
         "the model before round " + round + " is there",
         () -> {
-          model.set(RunModels.after(round - 1, ring.kafka(), run).orElse(null));
+          model.set(RunModels.after(round - 1, cluster.kafka(), run).orElse(null));
           return model.get() != null && model.get().round() == round - 1;
         });
     return model.get();
@@ -106,7 +106,7 @@ final class PrivateAgent implements AutoCloseable {
   private ByteBuffer submit(
       int round, float[] delta, Optional<ByteBuffer> otherStart, boolean spoilt, boolean commits) {
     RoundOpened open = awaitRound(round);
-    RunLog log = ring.log(run);
+    RunLog log = cluster.log(run);
     MaskPublished mask = log.masks().get(open.getMaskVersion());
     Map<String, KeeperKeys> keepers = new HashMap<>();
     log.events(KeeperAccepted.class).forEach(k -> keepers.put(k.getKeeper(), k.getKeys()));
@@ -146,7 +146,7 @@ final class PrivateAgent implements AutoCloseable {
             },
             Optional.of(keys.getPrivate()));
     writer.begin();
-    records.send(writer, ring.serdes());
+    records.send(writer, cluster.serdes());
     writer.flush();
     if (commits) {
       writer.commit();

@@ -39,25 +39,25 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Private runs, in which agents blind and keepers unblind. The rest of the ring is that of open
+ * Private runs, in which agents blind and keepers unblind. The rest of the cluster is that of open
  * runs. {@link TwelveMonthsTest} has a whole run with PruneFL.
  */
 @ExtendWith(SharedCluster.class)
 class PrivateRunTest {
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   private final Partners partners = new Partners("east", "north", "west");
   @TempDir private Path memory;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   @AfterEach
   void tidyUp() throws InterruptedException {
-    ring.tidyUp();
+    cluster.tidyUp();
   }
 
   /** A definition may leave out all classes but a rare one. The sum would show its few people. */
@@ -75,9 +75,10 @@ class PrivateRunTest {
             .setLeftOut(0.99)
             .build());
     String[] agents = {"agent-0", "agent-1", "agent-2"};
-    RunDefinition run = ring.define(ring.makePrivate(draft, partners, agents));
-    AgentRunner agent = ring.startAgent(run, "agent-0", AgentKey.inMemory(ring.keys("agent-0")));
-    ring.await("the agent refuses", () -> agent.fault().isPresent());
+    RunDefinition run = cluster.define(cluster.makePrivate(draft, partners, agents));
+    AgentRunner agent =
+        cluster.startAgent(run, "agent-0", AgentKey.inMemory(cluster.keys("agent-0")));
+    cluster.await("the agent refuses", () -> agent.fault().isPresent());
     assertThat(agent.fault().orElseThrow())
         .matches("The run can use only \\d samples of different people; .* at least 50.*");
   }
@@ -86,31 +87,33 @@ class PrivateRunTest {
   @Test
   void comparingRunsNeedsTheOwnersYesOrNoise() throws Exception {
     Partners four = new Partners("a", "b", "c", "d");
-    ring.startKeepers(four, memory);
+    cluster.startKeepers(four, memory);
     List<RunDefinition> subsets = new ArrayList<>();
     List<AgentRunner> agents = new ArrayList<>();
     for (String missing : four.names()) {
       subsets.add(without(missing, four, "without-" + missing, run -> run));
       agents.addAll(startOwned(subsets.getLast(), four));
     }
-    ring.await(
+    cluster.await(
         "all agents and keepers refuse",
-        () -> agents.stream().allMatch(AgentRunner::isRefused) && ring.keeperFaults().size() == 12);
-    assertThat(ring.keeperFaults()).allMatch(fault -> fault.contains("you have not agreed"));
+        () ->
+            agents.stream().allMatch(AgentRunner::isRefused)
+                && cluster.keeperFaults().size() == 12);
+    assertThat(cluster.keeperFaults()).allMatch(fault -> fault.contains("you have not agreed"));
     for (RunDefinition run : subsets) {
-      assertThat(ring.await(run, "its records", _ -> true).joins()).isEmpty();
+      assertThat(cluster.await(run, "its records", _ -> true).joins()).isEmpty();
     }
 
     RunDefinition noisy = without("d", four, "noisy", run -> Partners.withNoise(run, 8));
     List<AgentRunner> trained = startOwned(noisy, four);
-    ring.await(noisy, "it ends without a question", RunLog::isComplete);
-    assertThat(ring.audit(noisy).missingNoise()).isEmpty();
+    cluster.await(noisy, "it ends without a question", RunLog::isComplete);
+    assertThat(cluster.audit(noisy).missingNoise()).isEmpty();
     for (AgentRunner agent : trained) {
       agent.join();
     }
     RunDefinition twin = without("c", four, "twin", run -> Partners.withNoise(run, 8));
     AgentRunner spent = startOwned(twin, four).getFirst();
-    ring.await("the budget is spent", spent::isRefused);
+    cluster.await("the budget is spent", spent::isRefused);
     assertThat(spent.fault().orElseThrow()).contains("Together with noisy that is 12.3");
   }
 
@@ -120,12 +123,12 @@ class PrivateRunTest {
     TrainingRun.Builder draft =
         TestRuns.tiny(id, 1, new Participation(3, 3, Definitions.NO_DEADLINE, null));
     draft.getPruning().setPolicy("none");
-    TrainingRun run = ring.makePrivate(draft, all, "of-a", "of-b", "of-c", "of-d");
+    TrainingRun run = cluster.makePrivate(draft, all, "of-a", "of-b", "of-c", "of-d");
     run.getTrustedKeys().removeIf(agent -> agent.getPartner().equals(missing));
     run.getPrivacy().getPartners().removeIf(partner -> partner.getName().equals(missing));
     run.getPrivacy()
         .setKeepers(all.names().stream().filter(name -> !name.equals(missing)).toList());
-    return ring.define(change.apply(run));
+    return cluster.define(change.apply(run));
   }
 
   /** Starts the agents of a run. Their owners have agreed to all partners together. */
@@ -136,7 +139,7 @@ class PrivateRunTest {
             partner ->
                 new AgentIdentity(
                     "of-" + partner,
-                    AgentKey.inMemory(ring.keys("of-" + partner)),
+                    AgentKey.inMemory(cluster.keys("of-" + partner)),
                     ConsentPolicy.of(
                         new Terms(
                             Terms.Listed.of(all.known(), all.known().size(), List.of(partner)),
@@ -145,7 +148,7 @@ class PrivateRunTest {
                             Optional.of(Budget.Limit.parse("8"))),
                         Optional.empty(),
                         Optional.of(memory.resolve(partner + ".budget")))))
-        .map(identity -> ring.startAgent(run, identity, ring.share("agent-1")))
+        .map(identity -> cluster.startAgent(run, identity, cluster.share("agent-1")))
         .toList();
   }
 
@@ -155,11 +158,11 @@ class PrivateRunTest {
         new Participation(agents.length, quorum, Definitions.NO_DEADLINE, null);
     TrainingRun.Builder run = TestRuns.tiny(id, rounds, participation);
     run.getPruning().setPolicy("none");
-    return ring.define(ring.makePrivate(run, partners, agents));
+    return cluster.define(cluster.makePrivate(run, partners, agents));
   }
 
   private void awaitUnblinding(RunDefinition run, int round) {
-    ring.await(
+    cluster.await(
         run,
         "the keepers are asked for round " + round,
         log -> log.events(ContributorsNamed.class).stream().anyMatch(n -> n.getRound() == round));
@@ -168,57 +171,58 @@ class PrivateRunTest {
   @Test
   void runWaitsForAMissingKeeper() throws Exception {
     RunDefinition run = small("keeper-away", 3, 3, "agent-0", "agent-1", "agent-2");
-    ring.startKeepers(partners, memory);
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    try (PrivateAgent agent = new PrivateAgent(ring, run, "agent-2")) {
+    cluster.startKeepers(partners, memory);
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, "agent-2")) {
       agent.answer(0);
-      ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
-      ring.stopKeeper("west");
+      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
+      cluster.stopKeeper("west");
       agent.answer(1);
       awaitUnblinding(run, 1);
-      ring.stopAggregator();
-      ring.deleteAggregatorState();
-      ring.startAggregator();
-      RunView view = RunView.of(ring.kafka(), run);
+      cluster.stopAggregator();
+      cluster.deleteAggregatorState();
+      cluster.startAggregator();
+      RunView view = RunView.of(cluster.kafka(), run);
       assertThat(view.isUnblinding()).isTrue();
-      ring.await(
+      cluster.await(
           "the other keepers have answered",
-          () -> OpenRound.read(ring.kafka(), view).orElseThrow().missing().equals(Set.of("west")));
-      ring.startKeeper(partners, "west", memory);
+          () ->
+              OpenRound.read(cluster.kafka(), view).orElseThrow().missing().equals(Set.of("west")));
+      cluster.startKeeper(partners, "west", memory);
       agent.answer(2);
-      assertThat(ring.finish(run).closed()).allMatch(closed -> closed.getVoided() == 0);
+      assertThat(cluster.finish(run).closed()).allMatch(closed -> closed.getVoided() == 0);
     }
   }
 
   @Test
   void restoredKeeperDoesNotUnblindASecondSum() throws Exception {
     RunDefinition run = small("keeper-restored", 4, 3, "agent-0", "agent-1", "agent-2");
-    ring.startKeepers(partners, memory);
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    try (PrivateAgent agent = new PrivateAgent(ring, run, "agent-2")) {
+    cluster.startKeepers(partners, memory);
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, "agent-2")) {
       agent.answer(0);
-      ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
+      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
       Path file = memory.resolve("west").resolve(run.id() + ".keys");
       byte[] old = Files.readAllBytes(file);
       agent.answer(1);
-      ring.await(run, "round 1 is closed", log -> log.hasClosed(1));
-      ring.stopKeeper("west");
+      cluster.await(run, "round 1 is closed", log -> log.hasClosed(1));
+      cluster.stopKeeper("west");
       Files.write(file, old);
-      ring.startKeeper(partners, "west", memory);
-      ring.await("the keeper notices", () -> !ring.keeperFaults().isEmpty());
-      assertThat(ring.keeperFaults())
+      cluster.startKeeper(partners, "west", memory);
+      cluster.await("the keeper notices", () -> !cluster.keeperFaults().isEmpty());
+      assertThat(cluster.keeperFaults())
           .containsExactly(
               "The memory of keeper west is older than run keeper-restored: it is from a backup, or"
                   + " another process has answered for it; start a new run.");
     }
     // Nobody can unblind the open round any more, but the run can still finish without it.
-    ring.kafka().command(run.id(), RunAction.FINISH, "no keeper", "");
-    ring.await(run, "the end of the run", RunLog::isComplete);
-    ring.awaitAgents(run);
-    ring.await("the keepers leave", () -> ring.keeperFaults().isEmpty());
-    Verification verification = ring.verify(run);
+    cluster.kafka().command(run.id(), RunAction.FINISH, "no keeper", "");
+    cluster.await(run, "the end of the run", RunLog::isComplete);
+    cluster.awaitAgents(run);
+    cluster.await("the keepers leave", () -> cluster.keeperFaults().isEmpty());
+    Verification verification = cluster.verify(run);
     assertThat(verification.violation()).isEmpty();
     assertThat(verification.earlyEnd()).isPresent();
   }
@@ -226,19 +230,19 @@ class PrivateRunTest {
   @Test
   void garbageEndsTheRunAfterThreeRounds() throws Exception {
     RunDefinition run = small("garbage", 9, 4, "agent-0", "agent-1", "agent-2", "agent-3");
-    ring.startKeepers(partners, memory);
+    cluster.startKeepers(partners, memory);
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
-    try (PrivateAgent agent = new PrivateAgent(ring, run, "agent-3")) {
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, "agent-3")) {
       agent.answer(0);
       for (int round = 1; round <= 4; round++) {
         agent.spoil(round);
       }
-      RunLog log = ring.await(run, "round 4 is closed", l -> l.hasClosed(4));
+      RunLog log = cluster.await(run, "round 4 is closed", l -> l.hasClosed(4));
       assertThat(log.closed()).extracting(RoundClosed::getVoided).containsExactly(0, 0, 5, 5, 5);
-      assertThat(ring.verify(run).violation()).isEmpty();
-      assertThat(RunView.of(ring.kafka(), run).standing()).isEqualTo(RunView.Standing.VOID);
+      assertThat(cluster.verify(run).violation()).isEmpty();
+      assertThat(RunView.of(cluster.kafka(), run).standing()).isEqualTo(RunView.Standing.VOID);
     }
   }
 
@@ -246,13 +250,13 @@ class PrivateRunTest {
   @Test
   void garbageOfAKeeperDoesNotChangeTheModel() throws Exception {
     RunDefinition run = small("keeper-garbage", 9, 3, "agent-0", "agent-1", "agent-2");
-    ring.startKeepers(partners, memory);
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    try (PrivateAgent agent = new PrivateAgent(ring, run, "agent-2")) {
+    cluster.startKeepers(partners, memory);
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, "agent-2")) {
       agent.answer(0);
-      ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
-      ring.stopKeeper("west");
+      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
+      cluster.stopKeeper("west");
       Path file = memory.resolve("west").resolve(run.id() + ".keys");
       List<String> lines = new ArrayList<>(Files.readAllLines(file));
       String[] words = lines.getFirst().split(" ");
@@ -260,30 +264,30 @@ class PrivateRunTest {
           Base64.getEncoder().encodeToString(RunKeys.create().x25519().getPrivate().getEncoded());
       lines.set(0, String.join(" ", words));
       Files.write(file, lines);
-      ring.startKeeper(partners, "west", memory);
+      cluster.startKeeper(partners, "west", memory);
       for (int round = 1; round <= 2; round++) {
         agent.answer(round);
       }
-      RunLog log = ring.await(run, "round 2 is closed", l -> l.hasClosed(2));
+      RunLog log = cluster.await(run, "round 2 is closed", l -> l.hasClosed(2));
       // Each closed round reports on the previous one.
       assertThat(log.closed())
           .extracting(closed -> closed.getVoided() > 0)
           .containsExactly(false, false, true);
-      assertThat(ring.verify(run).violation()).isEmpty();
+      assertThat(cluster.verify(run).violation()).isEmpty();
     }
   }
 
   @Test
   void updateFromAnotherStartModelDoesNotBlockTheRound() throws Exception {
     RunDefinition run = small("other-start", 2, 3, "agent-0", "agent-1", "agent-2", "agent-3");
-    ring.startKeepers(partners, memory);
+    cluster.startKeepers(partners, memory);
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
-    try (PrivateAgent agent = new PrivateAgent(ring, run, "agent-3")) {
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, "agent-3")) {
       agent.answerFrom(ByteBuffer.allocate(32), 0);
       agent.answer(1);
-      RunLog log = ring.finish(run);
+      RunLog log = cluster.finish(run);
       assertThat(log.rejectionsOf("agent-3"))
           .extracting(UpdateRejected::getReason)
           .containsExactly(RejectReason.OTHER_START);

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * A ring whose brokers, aggregators, pruning services and agents are processes. A test can kill,
+ * A cluster whose brokers, aggregators, pruning services and agents are processes. A test can kill,
  * freeze, disconnect or restart each of them while a run continues. Only the schema registry is in
  * the test's process.
  */
@@ -125,7 +125,7 @@ final class ProcessCluster extends TestCluster {
                 "--bootstrap",
                 line == null ? brokers.bootstrap() : brokers.bootstrap(line),
                 "--registry",
-                cluster().registryUrl(),
+                config().registryUrl(),
                 "--command-config",
                 file.toString(),
                 "--http-port",
@@ -246,10 +246,9 @@ final class ProcessCluster extends TestCluster {
     return named(
         aggregators,
         ownerOf(
-            AggregatorConfig.applicationId(cluster().topicPrefix()),
+            AggregatorConfig.applicationId(config().topicPrefix()),
             new TopicPartition(
-                cluster().name(Topic.SUBMISSIONS),
-                LogKeys.runPartition(run.id(), RUN_PARTITIONS))));
+                config().name(Topic.SUBMISSIONS), LogKeys.runPartition(run.id(), RUN_PARTITIONS))));
   }
 
   /** The pruning service that looks after a run. */
@@ -257,9 +256,9 @@ final class ProcessCluster extends TestCluster {
     return named(
         pruning,
         ownerOf(
-            cluster().topicPrefix() + "pruning-service",
+            config().topicPrefix() + "pruning-service",
             new TopicPartition(
-                cluster().name(Topic.RUNS), LogKeys.runPartition(run.id(), RUN_PARTITIONS))));
+                config().name(Topic.RUNS), LogKeys.runPartition(run.id(), RUN_PARTITIONS))));
   }
 
   private static JavaProcess named(List<JavaProcess> processes, String clientId) {
@@ -282,7 +281,7 @@ final class ProcessCluster extends TestCluster {
   private void awaitEverybody() {
     brokers.awaitInStep();
     awaitAggregators(aggregators.size());
-    awaitGroup(cluster().topicPrefix() + "pruning-service", pruning.size());
+    awaitGroup(config().topicPrefix() + "pruning-service", pruning.size());
   }
 
   @Override

@@ -36,8 +36,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Real processes fail in the middle of a run. After each fault, the run reaches its last round, no
  * admitted update is lost or counted twice, and the aggregates equal a recomputation from the log.
- * Every test first proves from the log that its fault has happened. The tests share one ring, whose
- * agents go from run to run.
+ * Every test first proves from the log that its fault has happened. The tests share one cluster,
+ * whose agents go from run to run.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("slow")
@@ -60,37 +60,37 @@ class ProcessFaultsTest {
   private static final long TWO_MINUTES = 120_000;
 
   private Path directory;
-  private ProcessCluster ring;
+  private ProcessCluster cluster;
 
   @RegisterExtension
   final AfterTestExecutionCallback output =
       context -> {
         if (context.getExecutionException().isPresent()) {
-          System.err.println(ring.output());
+          System.err.println(cluster.output());
         }
       };
 
   @BeforeAll
   void start(@TempDir Path directory) throws Exception {
     this.directory = directory;
-    ring = new ProcessCluster(directory);
+    cluster = new ProcessCluster(directory);
   }
 
   @AfterEach
   void recover() throws Exception {
-    ring.recover();
+    cluster.recover();
   }
 
   @AfterAll
   void stop() throws Exception {
-    if (ring != null) {
-      ring.close();
+    if (cluster != null) {
+      cluster.close();
     }
   }
 
   private RunDefinition define(String id, int rounds, Participation participation)
       throws Exception {
-    return ring.define(TestRuns.tiny(id, rounds, participation).build());
+    return cluster.define(TestRuns.tiny(id, rounds, participation).build());
   }
 
   /**
@@ -98,8 +98,8 @@ class ProcessFaultsTest {
    * closes before the test says so.
    */
   private RunDefinition definePrivate(String id, int rounds, Partners partners) throws Exception {
-    return ring.define(
-        ring.makePrivate(
+    return cluster.define(
+        cluster.makePrivate(
             TestRuns.tiny(id, rounds, ALL_THREE), partners, "agent-0", "agent-1", PRIVATE_AGENT));
   }
 
@@ -109,10 +109,10 @@ class ProcessFaultsTest {
    */
   private Line.Condition holdCommit(String party, HandmadeAgent agent) {
     agent.awaitOthers();
-    Line.Condition line = ring.brokers().line(party);
+    Line.Condition line = cluster.brokers().line(party);
     line.hold(ApiKeys.END_TXN);
     agent.answer();
-    ring.await("a commit of " + party + " is held back", line::isHolding);
+    cluster.await("a commit of " + party + " is held back", line::isHolding);
     return line;
   }
 
@@ -120,8 +120,8 @@ class ProcessFaultsTest {
   @Test
   void allBrokersAreKilledAndReturn() throws Exception {
     RunDefinition run = define("no-broker", 3, ALL_THREE);
-    List<JavaProcess> brokers = ring.brokers().processes();
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+    List<JavaProcess> brokers = cluster.brokers().processes();
+    try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1); // the next round is open, and all agents train
       brokers.forEach(JavaProcess::kill);
       Await.pause(Duration.ofSeconds(3)); // long enough for everybody to notice
@@ -132,9 +132,9 @@ class ProcessFaultsTest {
 
   @Test
   void leadingBrokerIsKilledAndTheNextOneIsRestarted() throws Exception {
-    Brokers brokers = ring.brokers();
+    Brokers brokers = cluster.brokers();
     RunDefinition run = define("replicated", 5, ALL_THREE);
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+    try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1);
       agent.awaitOthers();
       JavaProcess killed = brokers.leaderOf(run);
@@ -154,21 +154,21 @@ class ProcessFaultsTest {
   @Test
   void agentOfAPrivateRunIsKilledAroundItsTransaction() throws Exception {
     Partners partners = new Partners("east", "north", "west");
-    ring.startKeepers(partners, directory.resolve("keepers"));
+    cluster.startKeepers(partners, directory.resolve("keepers"));
     RunDefinition run = definePrivate("private-agent-killed", 4, partners);
-    Line.Condition line = ring.brokers().line(ProcessCluster.VICTIM);
-    try (PrivateAgent agent = new PrivateAgent(ring, run, PRIVATE_AGENT)) {
+    Line.Condition line = cluster.brokers().line(ProcessCluster.VICTIM);
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, PRIVATE_AGENT)) {
       awaitVictim(run, 0);
       line.hold(ApiKeys.PRODUCE);
       agent.answer(0);
-      ring.await("the victim's next record is held back", line::isHolding);
+      cluster.await("the victim's next record is held back", line::isHolding);
       assertThat(writtenByVictim(run, 1)).isEmpty();
       restartVictim(line);
 
       awaitVictim(run, 1);
       line.hold(ApiKeys.END_TXN);
       agent.answer(1);
-      ring.await("the victim's commit is held back", line::isHolding);
+      cluster.await("the victim's commit is held back", line::isHolding);
       List<UpdateShard> lost = writtenByVictim(run, 2);
       assertThat(lost).isNotEmpty();
       restartVictim(line);
@@ -177,7 +177,7 @@ class ProcessFaultsTest {
       restartVictim(line);
       agent.answer(2);
       agent.answer(3);
-      RunLog log = ring.finish(run);
+      RunLog log = cluster.finish(run);
       assertThat(log.closed())
           .allMatch(closed -> closed.getContributors().size() == 3 && closed.getVoided() == 0);
       assertThat(log.updates())
@@ -188,18 +188,19 @@ class ProcessFaultsTest {
   }
 
   private void awaitVictim(RunDefinition run, int round) {
-    ring.await(run, "the victim has answered round " + round, l -> l.hasSubmitted(VICTIM, round));
+    cluster.await(
+        run, "the victim has answered round " + round, l -> l.hasSubmitted(VICTIM, round));
   }
 
   private void restartVictim(Line.Condition line) {
-    ring.victim().kill();
+    cluster.victim().kill();
     line.mendAndLose();
-    ring.victim().start();
+    cluster.victim().start();
   }
 
   /** The victim's records of a round, committed or not. */
   private List<UpdateShard> writtenByVictim(RunDefinition run, int round) {
-    try (RunLog written = ring.uncommitted(run)) {
+    try (RunLog written = cluster.uncommitted(run)) {
       written.readOn();
       return written.updates().stream()
           .filter(u -> u.getAgentId().equals(VICTIM) && u.getRound() == round)
@@ -209,12 +210,12 @@ class ProcessFaultsTest {
 
   @Test
   void agentIsDisconnectedAndPausedBeyondTheDeadline() throws Exception {
-    Line.Condition line = ring.brokers().line(ProcessCluster.VICTIM);
+    Line.Condition line = cluster.brokers().line(ProcessCluster.VICTIM);
     RunDefinition run = define("agent-away", 9, TWO_OF_THREE);
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+    try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1); // the first round may take longer than its deadline
       theRunGoesOnWithoutTheVictim(run, agent, line::cut, line::mend);
-      theRunGoesOnWithoutTheVictim(run, agent, ring.victim()::freeze, ring.victim()::thaw);
+      theRunGoesOnWithoutTheVictim(run, agent, cluster.victim()::freeze, cluster.victim()::thaw);
       agent.finish();
     }
   }
@@ -225,13 +226,13 @@ class ProcessFaultsTest {
     agent.awaitOthers();
     fault.run();
     agent.play(2);
-    RunLog log = ring.log(run);
+    RunLog log = cluster.log(run);
     int missed = log.lastClosed();
     assertThat(log.closed().getLast().getReason()).isEqualTo(CloseReason.DEADLINE);
     assertThat(log.roundsOf(VICTIM)).isNotEmpty().doesNotContain(missed);
 
     cure.run();
-    ring.await(run, "the victim has submitted again", l -> l.hasSubmitted(VICTIM, missed + 1));
+    cluster.await(run, "the victim has submitted again", l -> l.hasSubmitted(VICTIM, missed + 1));
     agent.play(1);
     assertThat(log.roundsOf(VICTIM)).contains(missed + 1);
   }
@@ -239,10 +240,10 @@ class ProcessFaultsTest {
   @Test
   void agentsClockIsAnHourWrong() throws Exception {
     RunDefinition run = define("clock-skewed", 3, new Participation(4, 3, TWO_MINUTES, null));
-    ring.startGuest(run, 2, SkewedClock.argument(directory, Duration.ofHours(1)));
-    ring.startGuest(run, 3, SkewedClock.argument(directory, Duration.ofHours(-1)));
+    cluster.startGuest(run, 2, SkewedClock.argument(directory, Duration.ofHours(1)));
+    cluster.startGuest(run, 3, SkewedClock.argument(directory, Duration.ofHours(-1)));
 
-    RunLog log = ring.finish(run);
+    RunLog log = cluster.finish(run);
     assertThat(errorOfClock(log, "agent-0").abs()).isLessThan(Duration.ofMinutes(5));
     assertThat(errorOfClock(log, "agent-2"))
         .isBetween(Duration.ofMinutes(55), Duration.ofMinutes(65));
@@ -270,36 +271,38 @@ class ProcessFaultsTest {
   void keeperAndAggregatorAreKilled() throws Exception {
     Partners partners = new Partners("east", "north", "west");
     Path memory = directory.resolve("keepers");
-    ring.startKeeper(partners, "east", memory);
-    ring.startKeeper(partners, "north", memory);
-    JavaProcess keeper = ring.startKeeperProcess(partners, "west", memory);
+    cluster.startKeeper(partners, "east", memory);
+    cluster.startKeeper(partners, "north", memory);
+    JavaProcess keeper = cluster.startKeeperProcess(partners, "west", memory);
     RunDefinition run = definePrivate("keeper-killed", 3, partners);
-    try (PrivateAgent agent = new PrivateAgent(ring, run, PRIVATE_AGENT)) {
+    try (PrivateAgent agent = new PrivateAgent(cluster, run, PRIVATE_AGENT)) {
       agent.answer(0);
-      ring.await(run, "round 0 is closed", log -> log.hasClosed(0));
-      Line.Condition line = ring.brokers().line(ProcessCluster.KEEPER);
+      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
+      Line.Condition line = cluster.brokers().line(ProcessCluster.KEEPER);
       line.hold(ApiKeys.END_TXN);
       agent.answer(1);
-      ring.await("the keeper's answer is held back", line::isHolding);
+      cluster.await("the keeper's answer is held back", line::isHolding);
       keeper.kill(); // the keeper remembers its answer, but the log does not have it
       line.mendAndLose();
-      ring.await(
+      cluster.await(
           run,
           "the others have answered",
           log -> log.hasSubmitted("east", 1) && log.hasSubmitted("north", 1));
-      JavaProcess aggregator = ring.coordinatorOf(run);
+      JavaProcess aggregator = cluster.coordinatorOf(run);
       aggregator.kill();
-      ring.awaitAggregators(1);
-      assertThat(ring.coordinatorOf(run)).isNotSameAs(aggregator);
+      cluster.awaitAggregators(1);
+      assertThat(cluster.coordinatorOf(run)).isNotSameAs(aggregator);
       assertThat(
-              OpenRound.read(ring.kafka(), RunView.of(ring.kafka(), run)).orElseThrow().missing())
+              OpenRound.read(cluster.kafka(), RunView.of(cluster.kafka(), run))
+                  .orElseThrow()
+                  .missing())
           .containsExactly("west");
 
       keeper.start();
-      ring.await(run, "round 1 is closed", log -> log.hasClosed(1));
+      cluster.await(run, "round 1 is closed", log -> log.hasClosed(1));
       aggregator.start();
       agent.answer(2);
-      assertThat(ring.finish(run).closed())
+      assertThat(cluster.finish(run).closed())
           .hasSize(3)
           .allMatch(closed -> closed.getContributors().size() == 3 && closed.getVoided() == 0);
     }
@@ -308,23 +311,23 @@ class ProcessFaultsTest {
   @Test
   void pruningServiceIsKilledDuringADecision() throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("pruning-killed", 5, ALL_THREE)
                 .setCheckpointEvery(100) // so the service writes nothing but decisions
                 .build());
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+    try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(TestRuns.RECONFIGURE_EVERY);
       Line.Condition line = holdCommit(ProcessCluster.PRUNING, agent);
-      JavaProcess killed = ring.pruningServiceOf(run);
+      JavaProcess killed = cluster.pruningServiceOf(run);
       LogPosition aborted;
-      try (RunLog written = ring.uncommitted(run)) {
+      try (RunLog written = cluster.uncommitted(run)) {
         written.readOn();
         assertThat(written.masks()).hasSize(2);
         aborted = written.records(Topic.MASKS).getLast().place();
       }
       killed.kill();
       line.mendAndLose();
-      JavaProcess other = ring.pruning().get(killed == ring.pruning().getFirst() ? 1 : 0);
+      JavaProcess other = cluster.pruning().get(killed == cluster.pruning().getFirst() ? 1 : 0);
       agent.play(1);
       killed.start();
 
@@ -338,12 +341,12 @@ class ProcessFaultsTest {
   @Test
   void servicesAreRestartedOneByOne() throws Exception {
     RunDefinition run = define("rolling", 3, ALL_THREE);
-    try (HandmadeAgent agent = new HandmadeAgent(ring, run, "handmade")) {
+    try (HandmadeAgent agent = new HandmadeAgent(cluster, run, "handmade")) {
       agent.play(1);
       agent.awaitOthers();
-      restart(ring.coordinatorOf(run));
-      restart(ring.pruningServiceOf(run));
-      restart(ring.victim());
+      restart(cluster.coordinatorOf(run));
+      restart(cluster.pruningServiceOf(run));
+      restart(cluster.victim());
 
       assertThat(agent.finish().closed()).allMatch(closed -> closed.getContributors().size() == 3);
     }

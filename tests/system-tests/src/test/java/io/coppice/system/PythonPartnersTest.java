@@ -77,7 +77,7 @@ class PythonPartnersTest {
 
   private final List<Process> scripts = new ArrayList<>();
   @TempDir private Path directory;
-  private LocalCluster ring;
+  private LocalCluster cluster;
   private Coalition coalition;
   private RelayServer relay;
   private TestProxy proxy;
@@ -89,13 +89,13 @@ class PythonPartnersTest {
 
   @BeforeEach
   void open(LocalCluster shared) throws IOException {
-    ring = shared;
+    cluster = shared;
     try (ServerSocket socket = new ServerSocket(0)) {
       coalition =
           Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
     }
     Door door = Door.open(coalition, coalition.address().getPort());
-    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    relay = new RelayServer(cluster.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
     proxy = new TestProxy(coalition.address().getPort(), "clinic:pass w\u00f6rd");
   }
 
@@ -122,23 +122,26 @@ class PythonPartnersTest {
             "encoding.bits=8",
             "pruning.reconfigure-every=2");
     Process evaluator = evaluate();
-    ring.await("a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
-    ring.await(run, "round 0 is evaluated", log -> metrics(log, RoundEvaluated.class).size() == 2);
+    cluster.await(
+        "a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
+    cluster.await(
+        run, "round 0 is evaluated", log -> metrics(log, RoundEvaluated.class).size() == 2);
     assertThat(output("operator")).contains("Round 1 of 5: ");
     kill(victim);
-    ring.await(
+    cluster.await(
         "its child ends",
         () -> output("clinic-3").endsWith("start the script again to continue.\n"));
     kill(evaluator);
     evaluate(); // from the newest checkpoint, so the run must not end before
-    ring.await("the evaluator is back", () -> output("operator").split("Testing the").length == 3);
+    cluster.await(
+        "the evaluator is back", () -> output("operator").split("Testing the").length == 3);
     clinic(3, Map.of());
 
     RunLog log = finish(run);
     assertThat(log.closed()).hasSize(5).allMatch(closed -> closed.getVoided() == 0);
     assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
     assertThat(log.masks().getLast().getDensity()).isLessThan(1);
-    RunModel model = RunModels.newest(ring.kafka(), run).orElseThrow();
+    RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
     float[] pruned = model.parameters().clone();
     model.mask().zeroPruned(pruned);
     assertThat(WeightsFile.read(directory.resolve("clinic-3/trained.npz")).parameters())
@@ -231,7 +234,7 @@ class PythonPartnersTest {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of("HELD_ROUND", "0"), "a", "b", "c");
     RunDefinition old = counting("old", 2, "rounds=9");
-    ring.await(old, "a round is open", log -> log.open().isPresent());
+    cluster.await(old, "a round is open", log -> log.open().isPresent());
     stoppedRunAndInvitationBlockNothing(old);
     keeperStaysWithoutItsAgent();
     runOfFormerPartnerBlocksNothing(old);
@@ -240,7 +243,7 @@ class PythonPartnersTest {
   private void stoppedRunAndInvitationBlockNothing(RunDefinition old) throws Exception {
     RunDefinition second = counting("second", 2, "rounds=2");
     counting("unfit", 3);
-    ring.kafka().command(old.id(), RunAction.STOP, "", "");
+    cluster.kafka().command(old.id(), RunAction.STOP, "", "");
     invitation("d");
     killAll();
     count(Map.of("ANSWERS", ""), "a", "b", "c");
@@ -248,7 +251,7 @@ class PythonPartnersTest {
     assertThat(output("a"))
         .contains("cannot take part in run unfit", "Run old is not finished")
         .endsWith("counted to 2\n");
-    ring.kafka().command("unfit", RunAction.FINISH, "", "");
+    cluster.kafka().command("unfit", RunAction.FINISH, "", "");
   }
 
   /** The network of d does not fit. A sum without d is another set than that of the run. */
@@ -264,11 +267,11 @@ class PythonPartnersTest {
             "agents.expected=3",
             "agents.quorum=3");
     awaitAbsence(run, "d", AbsenceReason.UNANSWERED);
-    assertThat(ring.log(run).closed()).isEmpty();
+    assertThat(cluster.log(run).closed()).isEmpty();
     // As if 'coppice join' had answered in another terminal.
     WholeFile.writeSecret(
         directory.resolve("d/d/sets.txt"), Files.readAllBytes(directory.resolve("a/a/sets.txt")));
-    ring.await(run, "the run is complete", RunLog::isComplete);
+    cluster.await(run, "the run is complete", RunLog::isComplete);
     kill(keeper);
     finish(run);
     assertThat(output("d")).contains("only as a keeper").doesNotContain("run old", "counted");
@@ -280,21 +283,21 @@ class PythonPartnersTest {
     awaitAbsence(old, "b", AbsenceReason.KEYS);
     killAll();
     coalition.partners().withdraw("c");
-    ring.kafka().command(old.id(), RunAction.RESUME, "", "");
+    cluster.kafka().command(old.id(), RunAction.RESUME, "", "");
     RunDefinition brief = counting("brief", 2, "rounds=1");
     RunDefinition longer = counting("longer", 2, "rounds=3");
     RunDefinition mistake = counting("mistake", 2, "rounds=1");
-    ring.kafka().command(mistake.id(), RunAction.STOP, "", "");
+    cluster.kafka().command(mistake.id(), RunAction.STOP, "", "");
     count(Map.of("ANSWERS", "n\n"), "a");
     count(Map.of("ANSWERS", "y\n"), "b", "d");
     awaitAbsence(old, "b-agent", AbsenceReason.RETIRED);
     awaitAbsence(brief, "a-agent", AbsenceReason.DECLINED);
-    assertThat(ring.log(brief).joins()).noneMatch(joined -> joined.getAgentId().startsWith("a"));
-    ring.await(
+    assertThat(cluster.log(brief).joins()).noneMatch(joined -> joined.getAgentId().startsWith("a"));
+    cluster.await(
         "b and d have agreed",
         () -> Stream.of("b", "d").allMatch(name -> output(name).contains("part in run mistake")));
-    ring.kafka().command(mistake.id(), RunAction.FINISH, "", "");
-    ring.await("d expects no model", () -> output("d").contains("so it has no model"));
+    cluster.kafka().command(mistake.id(), RunAction.FINISH, "", "");
+    cluster.await("d expects no model", () -> output("d").contains("so it has no model"));
     killAll();
     count(Map.of("ANSWERS", "y\n"), "a", "b");
     start("d", COUNTING, Map.of(), invitation("d"), "2", "longer");
@@ -304,7 +307,7 @@ class PythonPartnersTest {
     assertThat(output("d")).endsWith("counted to 3\n");
     assertThat(output("a")).containsOnlyOnce("Run second is finished");
     assertThat(directory.resolve("d/d/keeper")).isDirectoryNotContaining("glob:**.keys");
-    ring.kafka().command(old.id(), RunAction.FINISH, "", "");
+    cluster.kafka().command(old.id(), RunAction.FINISH, "", "");
   }
 
   private void count(Map<String, String> environment, String... partners) throws IOException {
@@ -319,7 +322,7 @@ class PythonPartnersTest {
   }
 
   private void awaitAbsence(RunDefinition run, String who, AbsenceReason why) {
-    ring.await(
+    cluster.await(
         run,
         who + " says " + why,
         log ->
@@ -349,7 +352,7 @@ class PythonPartnersTest {
             "pruning.reconfigure-every=2",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     // 'coppice join' takes over the answers that a script has got.
-    ring.await("north has answered", () -> output("north").contains("takes part"));
+    cluster.await("north has answered", () -> output("north").contains("takes part"));
     for (String file : List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK)) {
       Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
     }
@@ -383,7 +386,7 @@ class PythonPartnersTest {
         "training.learning-rate=0.5"
       };
       define("before", "line.npz", settings);
-      ring.await(
+      cluster.await(
           "the script has restarted", () -> output("script").contains("Waiting for run after"));
       finish(define("after", "line.npz", settings));
 
@@ -443,7 +446,7 @@ class PythonPartnersTest {
             "encoding=float32",
             "data.shares=[0.3, 0.1, 0.1, 0.1, 0.1, 0.1, 0.05, 0.05, 0.05, 0.05]",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
-    ring.startAgent(run, "java-1");
+    cluster.startAgent(run, "java-1");
     RunLog log = finish(run);
     assertThat(proxy.tunnels()).as("connections, each for many requests").isBetween(1, 15);
     assertThat(log.closed().getLast().getMaskVersion()).as("mask of the last round").isPositive();
@@ -491,7 +494,7 @@ class PythonPartnersTest {
 
   /** Defines a run as an operator would, when all partners have joined. */
   private RunDefinition define(String id, String model, String... settings) throws Exception {
-    ring.await(
+    cluster.await(
         "all partners have joined",
         () -> coalition.partners().all().stream().allMatch(partner -> partner.agent().isPresent()));
     List<String> command =
@@ -502,20 +505,20 @@ class PythonPartnersTest {
                 "--run=" + id,
                 "--model=" + directory.resolve(model),
                 "--coalition=" + coalition.directory(),
-                "--bootstrap=" + ring.cluster().bootstrapServers(),
-                "--registry=" + ring.cluster().registryUrl(),
+                "--bootstrap=" + cluster.config().bootstrapServers(),
+                "--registry=" + cluster.config().registryUrl(),
                 "--set=pruning.initial=false",
                 "--set=evaluation.every=2"));
     List.of(settings).forEach(setting -> command.add("--set=" + setting));
     CommandRun operator = CommandRun.of(command.toArray(String[]::new));
     assertThat(operator.exitCode()).as(operator.err()).isZero();
-    return ring.kafka().find(Optional.of(id)).orElseThrow();
+    return cluster.kafka().find(Optional.of(id)).orElseThrow();
   }
 
   /** Verifies the run from its log, and waits until all scripts have ended. */
   private RunLog finish(RunDefinition run) throws Exception {
     try {
-      RunLog log = ring.finish(run);
+      RunLog log = cluster.finish(run);
       for (Process script : scripts) {
         assertThat(script.waitFor(1, TimeUnit.MINUTES)).as("the script ends").isTrue();
         assertThat(script.exitValue()).isZero();

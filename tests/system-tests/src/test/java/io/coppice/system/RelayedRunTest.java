@@ -51,17 +51,17 @@ class RelayedRunTest {
       new io.coppice.testing.Partners("east", "north", "west");
 
   @TempDir private Path directory;
-  private LocalCluster ring;
+  private LocalCluster cluster;
   private Coalition coalition;
   private RelayServer relay;
   private TestProxy proxy;
 
   @BeforeEach
   void open(LocalCluster shared) throws Exception {
-    ring = shared;
+    cluster = shared;
     coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + freePort());
     Door door = Door.open(coalition, coalition.address().getPort());
-    relay = new RelayServer(ring.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    relay = new RelayServer(cluster.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
     proxy = new TestProxy(coalition.address().getPort(), PASSWORD);
   }
 
@@ -73,7 +73,7 @@ class RelayedRunTest {
 
   @AfterEach
   void close() throws Exception {
-    ring.tidyUp();
+    cluster.tidyUp();
     relay.close();
     proxy.close();
   }
@@ -102,15 +102,15 @@ class RelayedRunTest {
       ways.put(partners.names().get(p), way);
       ways.put(AGENTS[p], way);
     }
-    ring.setWays(ways::get);
+    cluster.setWays(ways::get);
   }
 
   private RunDefinition start(TrainingRun.Builder draft, Path memory) throws InterruptedException {
     draft.setTraining(Definitions.training(5, 20, 0.1, 0.99)); // as by default
-    RunDefinition run = ring.define(ring.makePrivate(draft, partners, AGENTS));
-    ring.startKeepers(partners, memory);
+    RunDefinition run = cluster.define(cluster.makePrivate(draft, partners, AGENTS));
+    cluster.startKeepers(partners, memory);
     for (String agent : AGENTS) {
-      ring.startAgent(run, agent);
+      cluster.startAgent(run, agent);
     }
     return run;
   }
@@ -118,21 +118,22 @@ class RelayedRunTest {
   @Test
   void slowAgentDropsItsLateUpdateAndIsAskedAgain() throws Exception {
     Log way = join("agent-1");
-    ring.setWays(name -> name.equals("agent-1") ? way : ring.kafka());
+    cluster.setWays(name -> name.equals("agent-1") ? way : cluster.kafka());
     proxy.holdUploadsAfter(100_000);
     RunDefinition run =
-        ring.define(TestRuns.small("late-upload", 3, new Participation(2, 2, 1000L, null)).build());
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, "agent-1");
-    ring.await("the upload has begun", proxy::hasHeld);
-    ring.await(run, "one update is there", log -> log.hasSubmitted("agent-0", 0));
-    ring.stopAgent("agent-0"); // so later rounds need agent-1
-    ring.startAgent(run, "agent-2"); // completes the quorum
+        cluster.define(
+            TestRuns.small("late-upload", 3, new Participation(2, 2, 1000L, null)).build());
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, "agent-1");
+    cluster.await("the upload has begun", proxy::hasHeld);
+    cluster.await(run, "one update is there", log -> log.hasSubmitted("agent-0", 0));
+    cluster.stopAgent("agent-0"); // so later rounds need agent-1
+    cluster.startAgent(run, "agent-2"); // completes the quorum
 
-    ring.await(run, "the round closes", log -> log.hasClosed(0));
+    cluster.await(run, "the round closes", log -> log.hasClosed(0));
     way.state(run); // the relay has seen that, too
     proxy.holdUploadsAfter(Long.MAX_VALUE);
-    RunLog log = ring.finish(run);
+    RunLog log = cluster.finish(run);
     assertThat(log.hasSubmitted("agent-1", 0)).isFalse();
     assertThat(log.roundsOf("agent-1")).contains(2);
   }
@@ -142,7 +143,7 @@ class RelayedRunTest {
   @EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
   void howLongRoundsTake(@TempDir Path memory) throws Exception {
     double direct = secondsPerRound("direct", memory.resolve("direct"));
-    ring.stopKeepers();
+    cluster.stopKeepers();
     useRelay();
     double relayed = secondsPerRound("through-relay", memory.resolve("relay"));
     System.out.printf(
@@ -152,7 +153,7 @@ class RelayedRunTest {
   /** The median, without the first rounds. */
   private double secondsPerRound(String id, Path memory) throws Exception {
     List<RoundClosed> closed =
-        ring.finish(start(TestRuns.prunefl(id, 60, EVERYBODY), memory)).closed();
+        cluster.finish(start(TestRuns.prunefl(id, 60, EVERYBODY), memory)).closed();
     return IntStream.range(10, closed.size())
             .mapToLong(
                 r ->

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 @Order(1) // long classes must not start last
 class RestoredDiskTest extends CoalitionStory {
 
-  private static final String OTHER_SEAL = " does not take part: the log went back";
+  private static final String OTHER_SEAL = " does not take part: the log was rolled back";
   private static final String OLD_KEY = " does not take part: it knows a key of this run as";
 
   private Command host;
@@ -59,7 +59,7 @@ class RestoredDiskTest extends CoalitionStory {
     host.kill();
     host = startHost();
     next("stay-4");
-    assertThat(a.output() + operator.output()).doesNotContain("went back");
+    assertThat(a.output() + operator.output()).doesNotContain("rolled back");
 
     joins.get(c).kill();
     restore();
@@ -67,7 +67,7 @@ class RestoredDiskTest extends CoalitionStory {
 
     joins.values().forEach(join -> join.await("you have seen of stay-2, stay-3, stay-4."));
     host.await("it lacks what a has seen of stay-2, stay-3, stay-4.");
-    assertThat(next("stay-5")).contains("The log went back");
+    assertThat(next("stay-5")).contains("The log was rolled back");
   }
 
   @Test
@@ -94,7 +94,7 @@ class RestoredDiskTest extends CoalitionStory {
 
     for (String run : List.of("stay-2", "early")) {
       awaitRefusal(run, OTHER_SEAL, "a", "b", "c");
-      joins.get(a).await("You stay out of run " + run + ": the log went back");
+      joins.get(a).await("You stay out of run " + run + ": the log was rolled back");
       assertThat(c.file("c/keeper/" + run + ".keys")).doesNotExist();
       finish(run);
     }
@@ -149,7 +149,7 @@ class RestoredDiskTest extends CoalitionStory {
 
   /** The keepers still have their keys, and a memory that is ahead of the log. */
   @Test
-  void runThatWentBackEndsAndItsModelContinues() throws Exception {
+  void runThatWasRolledBackEndsAndItsModelContinues() throws Exception {
     firstRun();
     start("--from last --rounds 500");
     awaitSeals(a, "a", "stay-2");

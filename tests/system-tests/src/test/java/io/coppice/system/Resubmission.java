@@ -25,24 +25,24 @@ import java.util.Map;
  */
 final class Resubmission implements AutoCloseable {
 
-  private final LocalCluster ring;
+  private final LocalCluster cluster;
   private final RunLog original;
   private final RunDefinition copy;
   private final TransactionalWriter writer;
   private int next;
 
   /** Joins the copy in the name of all agents. */
-  Resubmission(LocalCluster ring, RunLog original, RunDefinition copy) {
-    this.ring = ring;
+  Resubmission(LocalCluster cluster, RunLog original, RunDefinition copy) {
+    this.cluster = cluster;
     this.original = original;
     this.copy = copy;
     this.next = copy.firstRound();
-    this.writer = new TransactionalWriter(ring.cluster(), "resubmission-" + copy.id(), copy.id());
+    this.writer = new TransactionalWriter(cluster.config(), "resubmission-" + copy.id(), copy.id());
     writer.begin();
     for (AgentJoined joined : original.joins()) {
       writer.sendByRun(
           Topic.AGENTS,
-          ring.serdes().agents,
+          cluster.serdes().agents,
           LogKeys.agent(copy.id(), joined.getAgentId()),
           AgentJoined.newBuilder(joined).setRunId(copy.id()).build());
     }
@@ -59,7 +59,7 @@ final class Resubmission implements AutoCloseable {
 
   /** Waits until the copy opens its next round. */
   void awaitRound() {
-    ring.await(
+    cluster.await(
         copy,
         "round " + next + " of the copy",
         log -> log.open().filter(open -> open.getRound() == next).isPresent());
@@ -76,16 +76,16 @@ final class Resubmission implements AutoCloseable {
     Map<ByteBuffer, ByteBuffer> digests = new HashMap<>();
     List<UpdateSubmitted> submissions =
         original.submissions().stream().filter(s -> s.getRound() == round).toList();
-    RunLog log = ring.log(copy);
+    RunLog log = cluster.log(copy);
     MaskPublished mask = log.masks().get(submissions.getFirst().getMaskVersion());
     Basis basis = Submissions.basis(copy.definition(), round, mask, log.closed());
     writer.begin();
     for (UpdateSubmitted submission : submissions) {
       UpdateSubmitted copied =
           UpdateSubmitted.newBuilder(submission).setRunId(copy.id()).setBasis(basis).build();
-      copied.setSignature(Signatures.sign(copied, ring.keys(copied.getAgentId()).getPrivate()));
+      copied.setSignature(Signatures.sign(copied, cluster.keys(copied.getAgentId()).getPrivate()));
       digests.put(ContentDigest.of(submission), ContentDigest.of(copied));
-      writer.sendByRun(Topic.SUBMISSIONS, ring.serdes().submissions, copy.id(), copied);
+      writer.sendByRun(Topic.SUBMISSIONS, cluster.serdes().submissions, copy.id(), copied);
     }
     original.records(Topic.UPDATES).stream()
         .sorted(
@@ -97,7 +97,7 @@ final class Resubmission implements AutoCloseable {
             shard ->
                 writer.sendByShard(
                     Topic.UPDATES,
-                    ring.serdes().updates,
+                    cluster.serdes().updates,
                     LogKeys.shard(copy.id(), shard.getKind(), shard.getShard()),
                     shard.getShard(),
                     UpdateShard.newBuilder(shard)

@@ -61,16 +61,16 @@ class RewrittenPastTest {
   private static RunDefinition run;
 
   @BeforeAll
-  static void train(LocalCluster ring) throws Exception {
+  static void train(LocalCluster cluster) throws Exception {
     TrainingRun.Builder definition =
         TestRuns.tiny("past", ROUNDS, new Participation(2, 1, Definitions.NO_DEADLINE, null));
     definition.getPruning().setPolicy("none");
     definition.setTraining(Definitions.training(2, 5, 0.1, 1)); // models are sums of aggregates
-    run = ring.define(definition.build());
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, AGENT);
-    ring.finish(run);
-    original = ring.evidence(run);
+    run = cluster.define(definition.build());
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, AGENT);
+    cluster.finish(run);
+    original = cluster.evidence(run);
     Verification verified = original.verify();
     assertThat(verified.violation()).isEmpty();
     SignedPast signed = verified.signedPast();
@@ -139,19 +139,19 @@ class RewrittenPastTest {
 
   /** Nobody can leave out an update of a private run. But what the ledger says can be changed. */
   @Test
-  void findsOtherTimesInAPrivateRun(LocalCluster ring, @TempDir Path memory) throws Exception {
+  void findsOtherTimesInAPrivateRun(LocalCluster cluster, @TempDir Path memory) throws Exception {
     String[] agents = {"agent-0", AGENT, "agent-2"};
     TrainingRun.Builder definition =
         TestRuns.tiny("private-past", 2, new Participation(3, 3, Definitions.NO_DEADLINE, null));
     definition.getPruning().setPolicy("none");
-    ring.startKeepers(PARTNERS, memory);
-    RunDefinition secret = ring.define(ring.makePrivate(definition, PARTNERS, agents));
+    cluster.startKeepers(PARTNERS, memory);
+    RunDefinition secret = cluster.define(cluster.makePrivate(definition, PARTNERS, agents));
     for (String agent : agents) {
-      ring.startAgent(secret, agent);
+      cluster.startAgent(secret, agent);
     }
-    ring.finish(secret);
-    ring.stopKeepers();
-    MemoryEvidence log = ring.evidence(secret);
+    cluster.finish(secret);
+    cluster.stopKeepers();
+    MemoryEvidence log = cluster.evidence(secret);
     assertThat(log.verify().signedPast().lastRound()).isEqualTo(1);
     assertThat(log.verify().signedPast().unsigned()).isZero();
     changeEvents(log, RoundOpened.class, RewrittenPastTest::openEarlier);

@@ -32,31 +32,31 @@ class RunCommandsTest {
 
   @TempDir private static Path temporary;
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   private static Path file(String name, String text) throws IOException {
     return Files.writeString(temporary.resolve(name), text);
   }
 
-  /** Calls 'coppice run' for the ring's log.cluster(). */
+  /** Calls 'coppice run' for the cluster's log.cluster(). */
   private static CommandRun run(String... arguments) {
     List<String> call = new ArrayList<>(List.of("run"));
     call.addAll(List.of(arguments));
-    call.addAll(cluster());
+    call.addAll(config());
     return CommandRun.of(call.toArray(String[]::new));
   }
 
-  private static List<String> cluster() {
+  private static List<String> config() {
     return List.of(
         "--bootstrap",
-        ring.cluster().bootstrapServers(),
+        cluster.config().bootstrapServers(),
         "--registry",
-        ring.cluster().registryUrl());
+        cluster.config().registryUrl());
   }
 
   private static RunDefinition started(String id, String text) throws IOException {
@@ -67,7 +67,7 @@ class RunCommandsTest {
     assertThat(start.out())
         .startsWith("Run " + id + " is defined.")
         .contains("coppice run watch " + id + " --bootstrap");
-    return ring.kafka().find(Optional.of(id)).orElseThrow();
+    return cluster.kafka().find(Optional.of(id)).orElseThrow();
   }
 
   private static void assertRefused(CommandRun run, int exitCode, String sentence) {
@@ -114,9 +114,9 @@ class RunCommandsTest {
         .startsWith("Run pruned ")
         .contains("network logistic");
     for (String agent : List.of("a-0", "a-1")) {
-      ring.startAgent(pruned, agent);
+      cluster.startAgent(pruned, agent);
     }
-    HandmadeAgent slow = new HandmadeAgent(ring, pruned, "a-2");
+    HandmadeAgent slow = new HandmadeAgent(cluster, pruned, "a-2");
     slow.play(2);
     assertRefused(run("resume", "pruned"), 1, "Run pruned is not stopped.");
     assertRefused(
@@ -127,7 +127,7 @@ class RunCommandsTest {
     CompletableFuture<CommandRun> stopping =
         CompletableFuture.supplyAsync(
             () -> run("stop", "pruned", "--reason", "new disks", "--wait"));
-    ring.await(pruned, "the stop", log -> !log.events(RunStopped.class).isEmpty());
+    cluster.await(pruned, "the stop", log -> !log.events(RunStopped.class).isEmpty());
     slow.answer();
     CommandRun stop = stopping.get();
     assertThat(stop.err()).isEmpty();
@@ -135,7 +135,8 @@ class RunCommandsTest {
     assertThat(stop.out())
         .startsWith("Run pruned is stopped")
         .contains("The open round is closed.");
-    RunLog stopped = ring.await(pruned, "the stop", log -> !log.events(RunStopped.class).isEmpty());
+    RunLog stopped =
+        cluster.await(pruned, "the stop", log -> !log.events(RunStopped.class).isEmpty());
     stopped.readOn();
     int closed = stopped.closed().size();
     assertRefused(
@@ -145,11 +146,11 @@ class RunCommandsTest {
 
     assertThat(run("status", "sparse").out())
         .startsWith("Run sparse waits for agents: 0 of 2 have joined.");
-    ring.startAgent(sparse, "b-2");
-    ring.startAgent(sparse, "b-3");
-    ring.startAgent(plain, "c-4");
-    ring.await(sparse, "the end of the run", RunLog::isComplete);
-    ring.await(plain, "the end of the run", RunLog::isComplete);
+    cluster.startAgent(sparse, "b-2");
+    cluster.startAgent(sparse, "b-3");
+    cluster.startAgent(plain, "c-4");
+    cluster.await(sparse, "the end of the run", RunLog::isComplete);
+    cluster.await(plain, "the end of the run", RunLog::isComplete);
     stopped.readOn();
     assertThat(stopped.closed()).as("no rounds closed meanwhile").hasSize(closed);
     CommandRun status = run("status");
@@ -175,8 +176,8 @@ class RunCommandsTest {
         .endsWith("Run pruned is finished." + System.lineSeparator());
     assertThat(log.events(RunStopped.class)).hasSize(1);
     assertThat(log.events(RunResumed.class)).hasSize(1);
-    ring.finish(sparse);
-    ring.finish(plain);
+    cluster.finish(sparse);
+    cluster.finish(plain);
     onlyItsOwnAgentsContribute(log, "a-0", "a-1", "a-2");
 
     assertRefused(run("stop", "pruned"), 1, "Run pruned is finished.");
@@ -209,9 +210,9 @@ class RunCommandsTest {
              training: {batch: 4}, pruning: {initial: false},
              evaluation: {every: 30, mode: federated}}
             """);
-    ring.startAgent(patient, "d-0");
-    ring.startAgent(abandoned, "d-1");
-    try (HandmadeAgent gone = new HandmadeAgent(ring, abandoned, "d-2")) {
+    cluster.startAgent(patient, "d-0");
+    cluster.startAgent(abandoned, "d-1");
+    try (HandmadeAgent gone = new HandmadeAgent(cluster, abandoned, "d-2")) {
       gone.play(2);
       gone.awaitOthers();
     }
@@ -234,10 +235,10 @@ class RunCommandsTest {
   }
 
   private static void assertEndedEarly(RunDefinition run, String how) throws Exception {
-    ring.await(run, "the end of the run", RunLog::isComplete);
-    ring.awaitAgents(run);
+    cluster.await(run, "the end of the run", RunLog::isComplete);
+    cluster.awaitAgents(run);
     List<String> call = new ArrayList<>(List.of("audit", "verify", "--quiet", run.id()));
-    call.addAll(cluster());
+    call.addAll(config());
     CommandRun audit = CommandRun.of(call.toArray(String[]::new));
     assertThat(audit.exitCode()).as(audit.err()).isZero();
     assertThat(audit.out()).containsPattern("The run ended " + how);
@@ -291,7 +292,7 @@ class RunCommandsTest {
     assertRefused(
         run("list", "--topic-prefix", "none."),
         1,
-        "There is no topic none.runs at " + ring.cluster().bootstrapServers() + ".");
+        "There is no topic none.runs at " + cluster.config().bootstrapServers() + ".");
     assertThat(run("status", "nobody").err())
         .matches("(There is no run nobody; choose from|The log has no run yet:) .*\\R");
     assertRefused(run("stop", "x", "--timeout", "0"), 2, "--timeout is 0; it must be at least 1.");
@@ -340,8 +341,8 @@ class RunCommandsTest {
         Programs.coppice(temporary, List.of("run", "watch", id))
             .environment(
                 Map.of(
-                    "COPPICE_BOOTSTRAP", ring.cluster().bootstrapServers(),
-                    "COPPICE_REGISTRY", ring.cluster().registryUrl()))
+                    "COPPICE_BOOTSTRAP", cluster.config().bootstrapServers(),
+                    "COPPICE_REGISTRY", cluster.config().registryUrl()))
             .start()) {
       watch.awaitLine("stopped by ");
       watch.terminate();

@@ -79,7 +79,7 @@ final class RunLog implements AutoCloseable {
     consumer.assign(all);
   }
 
-  /** From now on, leaves out records that do not come from the ring. */
+  /** From now on, leaves out records that do not come from the cluster. */
   void leaveOut(Predicate<LogPosition> strange) {
     leftOut = strange;
   }

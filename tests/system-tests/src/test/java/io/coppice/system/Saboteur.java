@@ -46,7 +46,7 @@ final class Saboteur implements AutoCloseable {
     ROTTEN_SUBMISSION
   }
 
-  private final TestCluster ring;
+  private final TestCluster cluster;
   private final RunDefinition run;
   private final HandmadeAgent agent;
   private final KafkaProducer<String, byte[]> producer;
@@ -56,13 +56,13 @@ final class Saboteur implements AutoCloseable {
   private int deeds;
   private ByteBuffer refused;
 
-  Saboteur(TestCluster ring, RunDefinition run) {
-    this.ring = ring;
+  Saboteur(TestCluster cluster, RunDefinition run) {
+    this.cluster = cluster;
     this.run = run;
-    this.agent = new HandmadeAgent(ring, run, ID);
+    this.agent = new HandmadeAgent(cluster, run, ID);
     this.producer =
         new KafkaProducer<>(
-            ring.cluster().kafka(), new StringSerializer(), new ByteArraySerializer());
+            cluster.config().kafka(), new StringSerializer(), new ByteArraySerializer());
   }
 
   /** Updates that must be rejected, by submission, with the possible reasons. */
@@ -162,7 +162,7 @@ final class Saboteur implements AutoCloseable {
 
   /** Writes the first half of a genuine record. */
   private void truncate(Topic topic, String key, int partition, UpdateSubmitted submission) {
-    byte[] whole = ring.serdes().submissions.serialize(ring.cluster().name(topic), submission);
+    byte[] whole = cluster.serdes().submissions.serialize(cluster.config().name(topic), submission);
     send(topic, key, partition, Arrays.copyOf(whole, whole.length / 2));
   }
 
@@ -170,7 +170,7 @@ final class Saboteur implements AutoCloseable {
     try {
       RecordMetadata at =
           producer
-              .send(new ProducerRecord<>(ring.cluster().name(topic), partition, key, value))
+              .send(new ProducerRecord<>(cluster.config().name(topic), partition, key, value))
               .get();
       undecodable.add(new LogPosition(topic, at.partition(), at.offset()));
     } catch (InterruptedException | ExecutionException e) {

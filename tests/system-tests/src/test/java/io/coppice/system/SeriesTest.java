@@ -42,22 +42,22 @@ class SeriesTest {
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
 
   @TempDir private Path directory;
-  private LocalCluster ring;
+  private LocalCluster cluster;
 
   /** Calls 'coppice run start' with options that blanks separate. */
   private CommandRun start(String options) {
-    return ring.command("run start " + options);
+    return cluster.command("run start " + options);
   }
 
   private RunDefinition started(String options) {
     CommandRun start = start(options);
     assertThat(start.exitCode()).as(start.err()).isZero();
-    return ring.kafka().runs().getLast();
+    return cluster.kafka().runs().getLast();
   }
 
   @BeforeEach
   void open() throws InterruptedException {
-    ring =
+    cluster =
         new LocalCluster(
             SharedCluster.first(700, Split.TRAIN),
             SharedCluster.first(100, Split.TEST),
@@ -66,18 +66,18 @@ class SeriesTest {
 
   @AfterEach
   void close() {
-    ring.close();
+    cluster.close();
   }
 
   private RunLog train(RunDefinition run) throws InterruptedException {
     Stream.of(AGENTS)
         .limit(run.definition().getParticipation().getExpectedAgents())
-        .forEach(agent -> ring.startAgent(run, agent));
-    return ring.finish(run);
+        .forEach(agent -> cluster.startAgent(run, agent));
+    return cluster.finish(run);
   }
 
   private Set<String> needed() {
-    return Continuation.needed(RunView.of(ring.kafka(), ring.kafka().runs()));
+    return Continuation.needed(RunView.of(cluster.kafka(), cluster.kafka().runs()));
   }
 
   @Test
@@ -89,10 +89,10 @@ class SeriesTest {
     draft.getPruning().setPolicy("units");
     draft.getPruning().setTargetCost(0.3);
     draft.getPruning().setDecisions(MaskPolicy.named("units").schedule(draft.build()));
-    RunDefinition first = ring.define(ring.makePrivate(draft, partners, AGENTS));
-    ring.startKeepers(partners, directory);
+    RunDefinition first = cluster.define(cluster.makePrivate(draft, partners, AGENTS));
+    cluster.startKeepers(partners, directory);
     List<MaskPublished> cut = train(first).masks();
-    assertThat(ring.verify(first).masks()).isEqualTo(cut.size() - 1).isGreaterThan(2);
+    assertThat(cluster.verify(first).masks()).isEqualTo(cut.size() - 1).isGreaterThan(2);
     unitsOnlyGoAndEndAtTheirCost(first, cut);
     train(
         started(
@@ -133,17 +133,18 @@ class SeriesTest {
     assertThat(start("--from last --data ../../data/mnist").out())
         .contains(
             "Continues from run few,", "start without --from", "New classes: 3, 4, 5, 6, 7, 8, 9.");
-    RunDefinition wider = ring.kafka().runs().getLast();
+    RunDefinition wider = cluster.kafka().runs().getLast();
     assertThat(train(wider).masks().getLast().getActiveParameters()).isEqualTo(7850);
     assertThat(lineageFault(wider).orElseThrow()).contains("that run is open");
     auditSaysHowFarItChecked(wider);
   }
 
   private void auditSaysHowFarItChecked(RunDefinition run) throws InterruptedException {
-    assertThat(ring.verify(run).link().orElseThrow()).endsWith(" is verified.");
-    MemoryEvidence own = ring.evidence(run);
+    assertThat(cluster.verify(run).link().orElseThrow()).endsWith(" is verified.");
+    MemoryEvidence own = cluster.evidence(run);
     assertThat(own.verify().link().orElseThrow()).contains("is not checked");
-    MemoryEvidence archived = ring.evidence(ring.kafka().find(Optional.of("few")).orElseThrow());
+    MemoryEvidence archived =
+        cluster.evidence(cluster.kafka().find(Optional.of("few")).orElseThrow());
     archived.all(Topic.UPDATES).forEach(archived::remove);
     archived.all(Topic.AGGREGATES).forEach(archived::remove);
     Verification result =
@@ -163,7 +164,8 @@ class SeriesTest {
     TrainingRun reseeded =
         TrainingRun.newBuilder(run.definition()).setRunId("forged").setSeed(99).build();
     assertThat(
-            ring.verify(RunDefinition.of(reseeded, run.since()))
+            cluster
+                .verify(RunDefinition.of(reseeded, run.since()))
                 .violation()
                 .orElseThrow()
                 .summary())
@@ -205,6 +207,7 @@ class SeriesTest {
 
   private Optional<String> lineageFault(RunDefinition run) throws InterruptedException {
     String earlier = run.definition().getModel().getFrom().getRun();
-    return Lineage.fault(ring.kafka(), run, ring.kafka().find(Optional.of(earlier)).orElseThrow());
+    return Lineage.fault(
+        cluster.kafka(), run, cluster.kafka().find(Optional.of(earlier)).orElseThrow());
   }
 }

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Gives the tests of a class one ring, which ends after the last of them. A test that stops a part
- * of it must start that part again. One that leaves runs unfinished calls {@link
+ * Gives the tests of a class one cluster, which ends after the last of them. A test that stops a
+ * part of it must start that part again. One that leaves runs unfinished calls {@link
  * LocalCluster#tidyUp}.
  */
 final class SharedCluster implements ParameterResolver {
@@ -37,7 +37,7 @@ final class SharedCluster implements ParameterResolver {
 
   private static LocalCluster start() {
     try {
-      Path streams = Files.createTempDirectory(Path.of("target"), "ring");
+      Path streams = Files.createTempDirectory(Path.of("target"), "cluster");
       return new LocalCluster(first(600, Split.TRAIN), first(100, Split.TEST), streams);
     } catch (Exception e) {
       throw new AssertionError(e);

@@ -44,17 +44,17 @@ class SharedFollowerTest {
   }
 
   @Test
-  void onlyEarlyReadersShareAFollower(LocalCluster ring) throws Exception {
+  void onlyEarlyReadersShareAFollower(LocalCluster cluster) throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("shared", 2, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
     Told quick = new Told();
     Told slow = new Told();
     Told late = new Told();
-    try (SharedFollower first = group.follow(ring.kafka(), run, quick);
-        SharedFollower second = group.follow(ring.kafka(), run, slow)) {
-      ring.startAgent(run, "agent-0");
+    try (SharedFollower first = group.follow(cluster.kafka(), run, quick);
+        SharedFollower second = group.follow(cluster.kafka(), run, slow)) {
+      cluster.startAgent(run, "agent-0");
       RunModel last = modelAfter(run, first);
       assertThat(slow.events).isEmpty();
       assertThat(second.model()).isEmpty();
@@ -65,8 +65,8 @@ class SharedFollowerTest {
       assertThat(second.model()).contains(last);
       assertThat(second.bytesRead()).isEqualTo(first.bytesRead()).isPositive();
 
-      ring.finish(run);
-      try (SharedFollower third = group.follow(ring.kafka(), run, late)) {
+      cluster.finish(run);
+      try (SharedFollower third = group.follow(cluster.kafka(), run, late)) {
         assertThat(late.events).isEmpty();
         RunModel own = modelAfter(run, third);
         assertThat(own.parameters()).isNotSameAs(last.parameters()).isEqualTo(last.parameters());
@@ -75,23 +75,23 @@ class SharedFollowerTest {
   }
 
   @Test
-  void allReadersRestartAfterAFailure(LocalCluster ring) throws Exception {
+  void allReadersRestartAfterAFailure(LocalCluster cluster) throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.tiny("failed", 1, new Participation(1, 1, Definitions.NO_DEADLINE, null))
                 .build());
-    try (SharedFollower reader = group.follow(ring.kafka(), run, new Told());
-        SharedFollower other = group.follow(ring.kafka(), run, new Told())) {
+    try (SharedFollower reader = group.follow(cluster.kafka(), run, new Told());
+        SharedFollower other = group.follow(cluster.kafka(), run, new Told())) {
       Thread.currentThread().interrupt();
       assertThatThrownBy(() -> reader.poll(POLL)).isInstanceOf(InterruptException.class);
       assertThat(Thread.interrupted()).isTrue();
       assertThatThrownBy(() -> other.poll(POLL)).hasMessageContaining("can no longer be read");
-      try (SharedFollower next = group.follow(ring.kafka(), run, new Told())) {
-        ring.startAgent(run, "agent-0");
+      try (SharedFollower next = group.follow(cluster.kafka(), run, new Told())) {
+        cluster.startAgent(run, "agent-0");
         modelAfter(run, next);
       }
     }
-    ring.finish(run);
+    cluster.finish(run);
   }
 
   /** The model after the last round. */

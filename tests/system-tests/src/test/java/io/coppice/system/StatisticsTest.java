@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class StatisticsTest extends CoalitionStory {
 
   private static final String HEAD = "patient_id,age,cholesterol,work,label";
-  private static final String QUESTION = "reads your data in a new way";
+  private static final String QUESTION = "preprocesses your data in a new way";
 
   private static List<String> patients(int site) {
     Random random = new Random(site);

@@ -68,28 +68,28 @@ class TamperTest {
   private static String seal;
 
   @BeforeAll
-  static void train(LocalCluster ring) throws Exception {
+  static void train(LocalCluster cluster) throws Exception {
     RunDefinition run =
-        ring.define(
+        cluster.define(
             TestRuns.prunefl(
                     "tampered", ROUNDS, new Participation(3, 3, Definitions.NO_DEADLINE, null))
                 .build());
-    ring.startAgent(run, "agent-0");
-    ring.startAgent(run, AGENT);
-    RunLog log = ring.await(run, "two agents", l -> l.events(AgentAccepted.class).size() == 2);
-    submitForged(ring, run);
-    ring.await(run, "a rejection", l -> !l.events(UpdateRejected.class).isEmpty());
-    ring.kafka().command(run.id(), RunAction.STOP, "the lab moves", "ann@desk");
-    ring.await(run, "a stop", l -> !l.events(RunStopped.class).isEmpty());
-    ring.startAgent(run, "agent-2");
-    ring.await(run, "three agents", l -> l.events(AgentAccepted.class).size() == 3);
+    cluster.startAgent(run, "agent-0");
+    cluster.startAgent(run, AGENT);
+    RunLog log = cluster.await(run, "two agents", l -> l.events(AgentAccepted.class).size() == 2);
+    submitForged(cluster, run);
+    cluster.await(run, "a rejection", l -> !l.events(UpdateRejected.class).isEmpty());
+    cluster.kafka().command(run.id(), RunAction.STOP, "the lab moves", "ann@desk");
+    cluster.await(run, "a stop", l -> !l.events(RunStopped.class).isEmpty());
+    cluster.startAgent(run, "agent-2");
+    cluster.await(run, "three agents", l -> l.events(AgentAccepted.class).size() == 3);
     assertThat(log.events(RoundOpened.class)).isEmpty();
-    ring.kafka().command(run.id(), RunAction.RESUME, "", "ann@desk");
-    ring.finish(run);
+    cluster.kafka().command(run.id(), RunAction.RESUME, "", "ann@desk");
+    cluster.finish(run);
     assertThat(log.events(UpdateRejected.class))
         .extracting(UpdateRejected::getReason)
         .containsExactly(RejectReason.BAD_SIGNATURE);
-    original = ring.evidence(run);
+    original = cluster.evidence(run);
 
     Verification verified = original.verify();
     assertThat(verified.violation()).isEmpty();
@@ -99,12 +99,13 @@ class TamperTest {
     seal = verified.head();
   }
 
-  private static void submitForged(LocalCluster ring, RunDefinition run) {
+  private static void submitForged(LocalCluster cluster, RunDefinition run) {
     UpdateSubmitted forged = Submissions.of(run.id(), 0, AGENT);
     forged.setSignature(ByteBuffer.allocate(64));
-    try (TransactionalWriter writer = new TransactionalWriter(ring.cluster(), "forger", run.id())) {
+    try (TransactionalWriter writer =
+        new TransactionalWriter(cluster.config(), "forger", run.id())) {
       writer.begin();
-      writer.sendByRun(Topic.SUBMISSIONS, ring.serdes().submissions, run.id(), forged);
+      writer.sendByRun(Topic.SUBMISSIONS, cluster.serdes().submissions, run.id(), forged);
       writer.commit();
     }
   }

@@ -83,7 +83,7 @@ abstract class TestCluster implements AutoCloseable {
     return ways.apply(name);
   }
 
-  ClusterConfig cluster() {
+  ClusterConfig config() {
     return kafka().cluster();
   }
 
@@ -232,12 +232,12 @@ abstract class TestCluster implements AutoCloseable {
 
   /** Waits until so many aggregators share the work. */
   void awaitAggregators(int instances) {
-    awaitGroup(AggregatorConfig.applicationId(cluster().topicPrefix()), instances);
+    awaitGroup(AggregatorConfig.applicationId(config().topicPrefix()), instances);
   }
 
   /** Waits until a consumer group is stable and each of its members has partitions. */
   void awaitGroup(String group, int members) {
-    try (Admin admin = Admin.create(cluster().kafka())) {
+    try (Admin admin = Admin.create(config().kafka())) {
       await(
           "group " + group + " is shared by " + members,
           () -> describe(admin, group).filter(g -> isSharedBy(g, members)).isPresent());
@@ -296,7 +296,7 @@ abstract class TestCluster implements AutoCloseable {
   CommandRun command(String words) {
     return CommandRun.of(
         "%s --bootstrap %s --registry %s"
-            .formatted(words, cluster().bootstrapServers(), cluster().registryUrl())
+            .formatted(words, config().bootstrapServers(), config().registryUrl())
             .split(" +"));
   }
 }

@@ -30,24 +30,24 @@ class ThinUploadsTest {
   private static final List<String> AGENTS = List.of("agent-0", "agent-1");
 
   @Test
-  void importanceMayBePartialAndHaveEightBits(LocalCluster ring) throws Exception {
-    allIsSent(finished(ring, "eight-bits", 3, TensorEncoding.UFLOAT8, null));
-    aShareIsSent(finished(ring, "share", 5, TensorEncoding.SPARSE_UFLOAT8, SHARE));
+  void importanceMayBePartialAndHaveEightBits(LocalCluster cluster) throws Exception {
+    allIsSent(finished(cluster, "eight-bits", 3, TensorEncoding.UFLOAT8, null));
+    aShareIsSent(finished(cluster, "share", 5, TensorEncoding.SPARSE_UFLOAT8, SHARE));
   }
 
   private static RunLog finished(
-      LocalCluster ring, String id, int rounds, TensorEncoding encoding, Double share)
+      LocalCluster cluster, String id, int rounds, TensorEncoding encoding, Double share)
       throws Exception {
     TrainingRun.Builder run =
         TestRuns.prunefl(id, rounds, new Participation(2, 2, Definitions.NO_DEADLINE, null))
             .setShardValues(16_000);
     run.getEncoding().setImportance(encoding);
     run.getPruning().setImportanceShare(share);
-    RunDefinition definition = ring.define(run.build());
+    RunDefinition definition = cluster.define(run.build());
     for (String agent : AGENTS) {
-      ring.startAgent(definition, agent);
+      cluster.startAgent(definition, agent);
     }
-    RunLog log = ring.finish(definition);
+    RunLog log = cluster.finish(definition);
     assertThat(log.masks()).hasSize(1 + rounds / 2);
     assertThat(log.masks().getLast().getDensity()).isBetween(0.05, 0.95);
     return log;

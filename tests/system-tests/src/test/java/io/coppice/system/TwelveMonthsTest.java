@@ -264,7 +264,7 @@ class TwelveMonthsTest extends CoalitionStory {
     reboot(north);
     starting.await("Run dense-1 is defined");
     // North has more rows now, so the knots differ.
-    agree("dense-1", "north-agent", "Run dense-1 reads your data in a new way", east, west);
+    agree("dense-1", "north-agent", "Run dense-1 preprocesses your data in a new way", east, west);
     command("run resume tumours-5");
     awaitEnd("tumours-5");
   }

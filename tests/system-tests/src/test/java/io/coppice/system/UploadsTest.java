@@ -31,12 +31,12 @@ class UploadsTest {
 
   private static final String AGENT = "agent-0";
 
-  private static LocalCluster ring;
+  private static LocalCluster cluster;
   private static Dataset own;
 
   @BeforeAll
   static void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
     own = shared.share(AGENT);
   }
 
@@ -49,9 +49,9 @@ class UploadsTest {
     run.getPruning().setReconfigureEvery(1);
     run.getEncoding().setImportance(TensorEncoding.FLOAT32);
     run.getPruning().setDecisions(MaskPolicy.named(policy).schedule(run.build()));
-    RunDefinition definition = ring.define(run.build());
-    ring.startAgent(definition, AGENT);
-    return ring.finish(definition);
+    RunDefinition definition = cluster.define(run.build());
+    cluster.startAgent(definition, AGENT);
+    return cluster.finish(definition);
   }
 
   private static int[] samples(RunDefinition run, int round) {
@@ -68,8 +68,8 @@ class UploadsTest {
     UpdateSubmitted submission =
         log.submissions().stream().filter(s -> s.getRound() == round).findFirst().orElseThrow();
     ProbeLosses probe = submission.getProbe();
-    RunModel before = RunModels.after(round - 2, ring.kafka(), run).orElseThrow();
-    RunModel now = RunModels.after(round - 1, ring.kafka(), run).orElseThrow();
+    RunModel before = RunModels.after(round - 2, cluster.kafka(), run).orElseThrow();
+    RunModel now = RunModels.after(round - 1, cluster.kafka(), run).orElseThrow();
     double density = log.masks().get(now.maskVersion()).getProbeDensity();
     Dataset tried = own.subset(Arrays.copyOf(samples(run, round), probe.getSamples()));
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {

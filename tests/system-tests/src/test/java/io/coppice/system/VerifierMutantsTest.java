@@ -61,7 +61,7 @@ class VerifierMutantsTest {
   private final Map<Topic, List<LogRecord>> records = new EnumMap<>(Topic.class);
   private final Map<String, KeyPair> keys = new HashMap<>();
   private final List<String> missed = new ArrayList<>();
-  private LocalCluster ring;
+  private LocalCluster cluster;
   private RunDefinition run;
   private MemoryEvidence original;
   private RunVerifier.Options sealed;
@@ -69,12 +69,12 @@ class VerifierMutantsTest {
 
   @BeforeEach
   void open(LocalCluster shared) {
-    ring = shared;
+    cluster = shared;
   }
 
   @AfterEach
   void tidyUp() throws InterruptedException {
-    ring.tidyUp();
+    cluster.tidyUp();
   }
 
   @Test
@@ -87,8 +87,8 @@ class VerifierMutantsTest {
   void reportsEveryHarmfulMutantOfAPrivateRun(@TempDir Path memory) throws Exception {
     Partners partners = new Partners("east", "north", "west");
     partners.names().forEach(name -> keys.put(name, partners.key(name)));
-    ring.startKeepers(partners, memory);
-    train(ring.makePrivate(draft("private"), partners, AGENTS));
+    cluster.startKeepers(partners, memory);
+    train(cluster.makePrivate(draft("private"), partners, AGENTS));
     assertThat(reportedMutants()).isGreaterThan(MUTANTS / 2);
   }
 
@@ -97,13 +97,13 @@ class VerifierMutantsTest {
   }
 
   private void train(TrainingRun definition) throws Exception {
-    run = ring.define(definition);
+    run = cluster.define(definition);
     for (String agent : AGENTS) {
-      keys.put(agent, ring.keys(agent));
-      ring.startAgent(run, agent);
+      keys.put(agent, cluster.keys(agent));
+      cluster.startAgent(run, agent);
     }
-    ring.finish(run);
-    original = ring.evidence(run);
+    cluster.finish(run);
+    original = cluster.evidence(run);
     for (Topic topic : Topic.values()) {
       if (!topic.isInternal() && !original.all(topic).isEmpty()) {
         records.put(topic, original.all(topic));
@@ -120,7 +120,7 @@ class VerifierMutantsTest {
 
   /** Not in parallel: mutants share the records, and Avro moves a buffer while it copies it. */
   private int reportedMutants() {
-    LogSerdes serdes = ring.serdes();
+    LogSerdes serdes = cluster.serdes();
     Random random = new Random(Fuzzing.SEED);
     RecordMutator mutator =
         new RecordMutator(
@@ -240,14 +240,14 @@ class VerifierMutantsTest {
   @SuppressWarnings("unchecked")
   private byte[] serialize(LogSerdes serdes, LogRecord record) {
     return ((RecordSerde<SpecificRecord>) serdes.of(record.topic()))
-        .serialize(ring.cluster().name(record.topic()), record.value());
+        .serialize(cluster.config().name(record.topic()), record.value());
   }
 
   private LogRecord decode(LogRecord place, Raw raw) {
     SpecificRecord value = null;
     String fault = null;
     try {
-      value = ring.serdes().of(place.topic()).deserialize(place.topic().suffix(), raw.value());
+      value = cluster.serdes().of(place.topic()).deserialize(place.topic().suffix(), raw.value());
     } catch (SerializationException e) {
       fault = e.getMessage();
     }

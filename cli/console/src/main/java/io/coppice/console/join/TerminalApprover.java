@@ -83,8 +83,8 @@ public final class TerminalApprover implements Approver {
                    For a table, it sends statistics in the same way: counts of values, and the words
                    that at least five of your people have. Their sums have no noise.
             data   Your data never leave this machine. Runs read them as shown above, and the operator
-                   can learn that outline. The first run that fits it sets all classes, words and the
-                   scaling. Any other reading needs another yes.
+                   can learn that schema. The first run that fits it sets all classes, words and the
+                   scaling. Other preprocessing needs another yes.
             when   In every private run of these partners, until you stop this command.
             risk   If you join later than others, or leave, sums with and without you can be compared.
                    That shows what your data add on average, such as the share of each class.
@@ -133,14 +133,14 @@ public final class TerminalApprover implements Approver {
   }
 
   private String explain(Question.Preprocessing changed) {
-    out.printf("%nRun %s reads your data in a new way:%n", changed.run());
+    out.printf("%nRun %s preprocesses your data in a new way:%n", changed.run());
     for (String line : changed.changes()) {
       out.println(
           "  " + (line.length() > LONGEST_LINE ? line.substring(0, LONGEST_LINE) + " ..." : line));
     }
     out.printf("All of it is in %s.%n", changed.file());
     out.println("Each new way lets the operator learn more about your data. Ask why it is needed.");
-    return "Do you agree to this way of reading your data?";
+    return "Do you agree to this preprocessing?";
   }
 
   private String explainWeights() {

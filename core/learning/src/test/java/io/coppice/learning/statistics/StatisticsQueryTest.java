@@ -277,13 +277,13 @@ class StatisticsQueryTest {
     Dataset second =
         table("x,date_of_death,label", 100, i -> i + ".5,2020-01-1" + i % 9 + "," + i % 2);
     DataSpec asked = StatisticsQuery.of(first, first.spec()).spec();
-    ExpectedSchema outline = new ExpectedSchema(second);
-    outline.checkTitlesOfStatistics(asked);
+    ExpectedSchema schema = new ExpectedSchema(second);
+    schema.checkTitlesOfStatistics(asked);
     DataSpec misspelt = asking(new Feature.Number("xx", 0, 1, OptionalDouble.empty()));
-    assertThatThrownBy(() -> outline.checkTitlesOfStatistics(misspelt))
+    assertThatThrownBy(() -> schema.checkTitlesOfStatistics(misspelt))
         .hasMessageContaining("no column xx");
-    assertThat(outline.differencesOfStatistics(asked)).isEmpty();
-    assertThat(outline.differencesOfStatistics(asking(words("work"), words("date_of_death"))))
+    assertThat(schema.differencesOfStatistics(asked)).isEmpty();
+    assertThat(schema.differencesOfStatistics(asking(words("work"), words("date_of_death"))))
         .singleElement()
         .asString()
         .contains("reads only 0");

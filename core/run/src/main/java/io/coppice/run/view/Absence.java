@@ -82,7 +82,7 @@ public final class Absence {
               "it runs twice, or its keeper has lost its keys. If the run continues, its owner should"
                   + " stop the copy that complains; if not, start a new run";
           case RESTORED ->
-              "the log went back, and it knows another seal for this name; 'coppice run finish'"
+              "the log was rolled back, and it knows another seal for this name; 'coppice run finish'"
                   + " ends the run, then start one with a new name";
           case RETIRED ->
               "it knows a key of this run as replaced or withdrawn. After a restore, repeat 'coppice"

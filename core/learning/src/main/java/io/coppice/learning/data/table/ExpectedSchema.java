@@ -25,7 +25,7 @@ import java.util.stream.IntStream;
  * column.
  */
 /*
- *  An operator can find out whether a definition matches. So an outline has no count, no scaling
+ *  An operator can find out whether a definition matches. So a schema has no count, no scaling
  *  and no rare word, and the operator cannot move any of its thresholds.
  */
 public final class ExpectedSchema {
