@@ -73,15 +73,24 @@ public final class SharedDevice implements Device {
     this.memory = new RunMemory(freeHeap);
   }
 
-  /**
-   * The device of an agent that has its process to itself. It compiles the fast kernels in the
-   * background, but lets a first round that comes at once go first.
-   */
+  /** The device of an agent that has its process to itself, and so may keep the heap small. */
   public static SharedDevice forOneAgent() {
-    SharedDevice device = new SharedDevice(1, RunMemory::freeHeap);
     RunMemory.keepHeapNear(Runtime.getRuntime().totalMemory());
-    WarmUp.start(device.used.completeOnTimeout(null, PATIENCE_SECONDS, TimeUnit.SECONDS));
-    return device;
+    return new SharedDevice(1, RunMemory::freeHeap).warmingUp();
+  }
+
+  /** The device of an agent inside another program. It never forces a garbage collection. */
+  public static SharedDevice embedded() {
+    return new SharedDevice(1, Runtime.getRuntime()::maxMemory).warmingUp();
+  }
+
+  /**
+   * Compiles the fast kernels in the background, but lets a first round that comes at once go
+   * first.
+   */
+  private SharedDevice warmingUp() {
+    WarmUp.start(used.completeOnTimeout(null, PATIENCE_SECONDS, TimeUnit.SECONDS));
+    return this;
   }
 
   /** What the open runs need. */

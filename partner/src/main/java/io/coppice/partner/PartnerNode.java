@@ -254,7 +254,7 @@ public final class PartnerNode implements AutoCloseable {
     listener = given.listener;
     given.maxEpsilon.ifPresent(home::rememberLimit);
     trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
-    device = trainer.isPresent() ? new SharedDevice(1) : SharedDevice.forOneAgent();
+    device = trainer.isPresent() ? new SharedDevice(1) : deviceForKernels();
     Optional<LocalDataSource> data =
         trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
 
@@ -286,6 +286,11 @@ public final class PartnerNode implements AutoCloseable {
     agent =
         new AgentService(
             log, identity, List.of(), workload, device, DeviceLink.ofSpeed("100mbit"), meters);
+  }
+
+  private static SharedDevice deviceForKernels() {
+    boolean ownsProcess = System.getProperty("coppice.launcher") != null;
+    return ownsProcess ? SharedDevice.forOneAgent() : SharedDevice.embedded();
   }
 
   private LocalDataSource readData(Builder given) {

@@ -17,7 +17,6 @@ import java.util.Optional;
  */
 public final class LockFile implements Closeable {
 
-  /** Must stay open: closing any channel of the file releases the lock. */
   /** Closing a second channel to a file would release this process's lock on it. */
   private static final Map<Path, FileChannel> HELD = new HashMap<>();
 
