@@ -114,9 +114,4 @@ final class Line implements AutoCloseable {
   public void close() throws IOException {
     socket.close();
   }
-
-  /** The bytes of the answer whose status was read last. */
-  int length() {
-    return length;
-  }
 }

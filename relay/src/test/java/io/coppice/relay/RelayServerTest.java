@@ -779,7 +779,8 @@ class RelayServerTest {
   @Test
   @Tag("slow")
   void manyPartnersTogetherCannotFillTheMemoryWithAnswers() throws Exception {
-    append(new Place(Topic.REJECTS, 1), "large", new byte[15 << 20]);
+    // An index has whole keys, so few such answers fill the memory.
+    append(new Place(Topic.REJECTS, 1), "k".repeat(15 << 20), new byte[100_000]);
     Membership member = join("crowded");
     String login = login(member);
     Written[] small =
@@ -795,21 +796,20 @@ class RelayServerTest {
     assertThat(commit(login, small)).startsWith("200");
     List<Line> lines = new ArrayList<>();
     try {
-      String hoarder = "";
+      String index = request("GET /v1/index?from=metrics-0@0&wait=0", "", login);
       do {
-        assertThat(lines.size() * LogTail.ANSWER_BYTES)
-            .isLessThan(Runtime.getRuntime().maxMemory() / 6);
-        if (lines.size() % 4 == 0) { // below the limit of one partner
-          hoarder =
-              request(
-                  "GET /v1/values?at=rejects-1@0&skip=0", "", login(join("crowd-" + lines.size())));
-        }
+        assertThat(lines.size() * (15L << 20)).isLessThan(Runtime.getRuntime().maxMemory() / 6);
+        String hoarder = login(join("crowd-" + lines.size()));
         lines.add(new Line(coalition, Line.newAddress()));
-        assertThat(lines.getLast().send(hoarder).status()).isEqualTo("200");
-      } while (lines.getLast().length() == LogTail.ANSWER_BYTES);
+        lines
+            .getLast()
+            .send(request("GET /v1/index?from=rejects-1@0&wait=20", "", hoarder))
+            .status();
+      } while (ask(index).length() > 10_000);
 
-      assertThat(ask(request("GET /v1/index?from=metrics-0@0&wait=0", "", login)).length())
-          .isBetween(1000, 10_000);
+      assertThat(ask(index).length()).isBetween(1000, 10_000);
+      assertThat(ask(request("GET /v1/values?at=rejects-1@0&skip=0", "", login)).length())
+          .isBetween(1000, 40_000);
       assertThat(roundsOf(Log.of(member.cluster()), "crowded")).hasSize(300).isSorted();
     } finally {
       for (Line line : lines) {

@@ -271,6 +271,9 @@ public final class RelayClient {
         boolean explains = answer.status() == 429;
         why = explains ? new String(answer.body(), UTF_8) : "status " + answer.status();
       } catch (IOException e) {
+        if (String.valueOf(e).contains("Tunnel failed, got: 401")) { // Tinyproxy's word for 407
+          return new Answer(407, false, new byte[0], true);
+        }
         failIfLasting(e);
         failure = e;
         if (e.getCause() instanceof TimeoutException) {

@@ -128,7 +128,8 @@ class RelayClientTest {
                   Optional.empty(),
                   way));
 
-      assertThatThrownBy(() -> client.ask(Request.get("/v1/log"))).hasMessageContaining(sentence);
+      assertThatThrownBy(() -> client.tryAsStranger(Request.get("/v1/log")))
+          .hasMessageContaining(sentence);
     }
   }
 }
