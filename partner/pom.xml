@@ -31,7 +31,7 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
-    <!-- Only for Nd4jTrainer, whose users bring it themselves. -->
+    <!-- Only for Nd4jTrainer, whose users bring it themselves. It must stay out of the partners' archive. -->
     <dependency>
       <groupId>org.nd4j</groupId>
       <artifactId>nd4j-native</artifactId>
