@@ -90,7 +90,7 @@ class Bridge:
                 trained = self.forks[call["run"]].train(Work(
                     call["round"], call["batches"], call["learningRate"], floats(arrays[0]), floats(arrays[1]) != 0,
                     call["needsGradients"], call["classWeights"] or None, call.get("sensitivity")))
-                vectors = trained.delta, trained.gradients if call["needsGradients"] else []
+                vectors = trained.delta, trained.gradients if call["needsGradients"] else trained.gradients[:0]
                 return {"loss": trained.loss}, [np.asarray(vector, "<f4").tobytes() for vector in vectors]
             case "test":
                 return scores(self.forks[call["run"]].test(floats(arrays[0]))), []
@@ -120,4 +120,5 @@ def scores(tested: Tested | None) -> Record:
 
 
 def floats(data: bytes) -> Floats:
-    return np.frombuffer(data, "<f4").copy()
+    values: Floats = np.frombuffer(data, "<f4").copy()
+    return values
