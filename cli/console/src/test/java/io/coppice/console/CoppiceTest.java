@@ -50,7 +50,7 @@ class CoppiceTest {
         .containsSubsequence("Try it", "  demo ", "as a partner", "  join ", "Operate", "  host ");
     assertThat(Coppice.newCommandLine().getSubcommands().keySet())
         .filteredOn(name -> !help.contains("\n  " + name + " "))
-        .containsExactly("prune");
+        .containsExactly("prune", "python");
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.LocalPartners;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -62,6 +63,10 @@ class PreprocessingConsentTest {
           "480031",
           "x".repeat(300));
   private static final KeyPair KEY = Signatures.newKeyPair();
+  private static final Set<Partner> PARTNERS =
+      LocalPartners.NAMES.stream()
+          .map(name -> new Partner(name, Signatures.encode(KEY.getPublic())))
+          .collect(Collectors.toSet());
 
   @TempDir private Path directory;
   private final List<String> said = new ArrayList<>();
@@ -90,8 +95,8 @@ class PreprocessingConsentTest {
             directory.resolve(name + ".csv"),
             Stream.concat(Stream.of(HEADER), rows.stream()).toList());
     ConsentPolicy consent = new ConsentPolicy(home(name));
-    RunDefinition usual = run(USUAL);
-    consent.remember(PartnerSets.Word.YES, usual.partners());
+
+    consent.remember(PartnerSets.Word.YES, PARTNERS);
     return new Site(consent, new LocalDataSource(home(name), file, said::add));
   }
 
@@ -100,7 +105,11 @@ class PreprocessingConsentTest {
         Files.writeString(
             directory.resolve("run.yaml"), "model: {network: logistic}\ndata: " + data);
     return RunDefinition.of(
-        LocalPartners.join(new RunDraft().file(file).set(privacy), _ -> KEY).complete().build(), 0);
+        LocalPartners.join(
+                new RunDraft().file(file).set(privacy).set("agents.expected=3"), _ -> KEY)
+            .complete()
+            .build(),
+        0);
   }
 
   private RunDefinition run(String data) throws IOException {
