@@ -500,7 +500,7 @@ public final class PartnerNode implements AutoCloseable {
         answers = newest;
         agent.reconsider();
       }
-      files.ifPresent(own -> own.baseline.onRuns(agent.activeRunIds()));
+      files.ifPresent(own -> own.baseline.onRuns(stillOpen));
     }
   }
 

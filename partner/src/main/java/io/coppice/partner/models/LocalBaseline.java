@@ -72,7 +72,7 @@ public final class LocalBaseline {
     return store.isVerified(name);
   }
 
-  /** Takes the runs that the agent works on now. */
+  /** Takes the unfinished runs, also those that the agent has refused. */
   public void onRuns(Set<String> now) {
     if (!now.containsAll(active)) {
       hasRunEnded.set(true);
