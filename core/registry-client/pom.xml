@@ -99,7 +99,8 @@
           </execution>
         </executions>
       </plugin>
-      <!-- Other modules need the classes before the phase "package". They keep their old dates, so nothing is compiled twice. -->
+      <!-- Other modules need the classes before the phase "package".
+           They keep their old dates, so nothing is compiled twice. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-antrun-plugin</artifactId>

@@ -134,7 +134,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
     } else if (!Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DATA).containsAll(reasons)) {
       return Optional.of(QUIET);
     }
-    // An owner may mend a file, but an agent may stay offline for ever.
+    // An owner may mend a file, but an agent may stay offline forever.
     return reasons.contains(AbsenceReason.UNANSWERED) ? Optional.empty() : Optional.of(usual);
   }
 

@@ -94,7 +94,7 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
             ? agreed().isEmpty() && differences.isEmpty() && !limitsEpsilon
             : isFirstOpen() && schema.differences(spec, false).isEmpty();
     if (isFirst) {
-      // Titles come first. Otherwise a wrong one would let the operator try out classes for ever.
+      // Titles come first. Otherwise a wrong one would let the operator try out classes forever.
       if (counts) {
         schema.checkTitlesOfStatistics(spec);
       } else {

@@ -70,7 +70,7 @@ public final class Pipe {
   private volatile boolean questionsBlock = true;
 
   /**
-   * @param onBreak must end the process, because calls would wait for ever
+   * @param onBreak must end the process, because calls would wait forever
    */
   public Pipe(InputStream in, OutputStream out, Runnable onBreak) {
     this.in = new DataInputStream(new BufferedInputStream(in));
