@@ -135,6 +135,11 @@ final class TrainerWork {
     checkArgument(
         length <= sensitivity * round.batches().length,
         "The trainer's sum is longer than clipped gradients can make it.");
+    if (length == 0) { // only for the owner, because a refusal would depend on the samples
+      say.accept(
+          "Warning: Your data added nothing to round %d of run %s: the trainer failed or returned a zero gradient for every sample."
+              .formatted(round.number() + 1, run.id()));
+    }
     long[] active = IntStream.of(model.mask().activeIndexes()).mapToLong(i -> sum[i]).toArray();
     float[] delta =
         FixedPoint.withinRange(run, active, count -> warnOfClipping(round.number(), count));

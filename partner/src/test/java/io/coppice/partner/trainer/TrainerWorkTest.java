@@ -187,6 +187,20 @@ class TrainerWorkTest {
         .containsExactly(new float[] {0.6f * two, -0.8f * two, 0}, within(two / 1000));
   }
 
+  @Test
+  void withNoiseTheOwnerHearsIfEverySampleFails() {
+    trainer.delta = new float[] {1, 0, 0};
+    work(noisyRun(), trainer, 0);
+    assertThat(said).isEmpty();
+
+    for (float[] broken : List.of(new float[4], new float[] {0, Float.NaN, 0})) {
+      said.clear();
+      trainer.delta = broken;
+      assertThat(work(noisyRun(), trainer, 0)).containsOnly(0);
+      assertThat(said).singleElement().asString().contains("added nothing to round 1");
+    }
+  }
+
   private long[] used(int from, int to) {
     trainer.samples = range(from, to);
     trainer.seen.clear();
