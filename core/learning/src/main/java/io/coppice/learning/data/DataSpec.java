@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import static io.coppice.learning.Preconditions.checkArgument;
 
+import com.fasterxml.jackson.annotation.JsonAlias;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -55,8 +56,8 @@ public record DataSpec(
     List<String> ignored,
     List<Double> means,
     List<Double> deviations,
-    @JsonProperty("left-out") Double leftOut,
-    Optional<ImageFormat> pictures,
+    @JsonProperty("left-out") @JsonAlias("leftOut") Double leftOut,
+    @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
     Optional<Target> target) {
 
   /** Usual limit for the share of unusable samples. */
