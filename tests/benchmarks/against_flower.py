@@ -127,7 +127,7 @@ def coalition_figures(trial, run, wire, server, partners):
     }
 
 
-def our_coalition(trial):
+def our_coalition(trial, options):
     wire = trial.enter_context(Wire())
     server = trial.start(OURS, "host", wire.address, "--port", wire.server_port, "--test-data", DIGITS)
     server.wait_for("Ctrl-C ends it")
@@ -136,7 +136,7 @@ def our_coalition(trial):
     partners = [join(f"{name}.invitation", "--data", trial.digits_of(name)) for name in PARTNERS]
     for partner in partners:
         partner.wait_for(r"Ready\.")
-    settings = ["--pruning", "none", "--rounds", trial.rounds, "--seed", trial.seed]
+    settings = [*options, "--rounds", trial.rounds, "--seed", trial.seed]
     return coalition_figures(trial, trial.start(OURS, "run", "start", "--watch", *settings), wire, server, partners)
 
 
@@ -177,7 +177,8 @@ SETUPS = {
         "Flower, `start_server`": (partial(flower_laptop, direct=True), DEMO_ROUNDS),
     },
     "coalition": {
-        "Coppice": (our_coalition, PRIVATE_ROUNDS),
+        "Coppice": (partial(our_coalition, options=[]), PRIVATE_ROUNDS),
+        "Coppice, unpruned": (partial(our_coalition, options=["--pruning", "none"]), PRIVATE_ROUNDS),
         "Flower as released": (partial(flower_coalition, patched=False), 3),
         "Flower, patched": (partial(flower_coalition, patched=True), PRIVATE_ROUNDS),
     },
@@ -185,7 +186,7 @@ SETUPS = {
 
 
 def text(figure, value):
-    if figure == "accuracy":
+    if figure in ("accuracy", "score"):
         return f"{value:.3f}"
     return f"{value:.1f}" if value < 10 and figure != "rounds" else f"{value:,.0f}"
 
@@ -197,14 +198,18 @@ def spread(figure, runs):
 
 
 def compare(name, python, seeds):
-    """Runs the setups in turns. Prints a Markdown table of medians and ranges."""
     python = pathlib.Path(shutil.which(python) or python).absolute()
     if not python.with_name("flwr").exists():
         raise SystemExit(f"There is no flwr beside {python}; install flwr[simulation] 1.29 and PyTorch there.")
-    columns = {title: [] for title in SETUPS[name]}
+    print_table(SETUPS[name], partial(Trial, python), seeds)
+
+
+def print_table(setups, new_trial, seeds):
+    """Runs the setups in turns. Prints a Markdown table of medians and ranges."""
+    columns = {title: [] for title in setups}
     for seed in seeds:
-        for title, (setup, rounds) in SETUPS[name].items():
-            with Trial(python, seed, rounds) as trial:
+        for title, (setup, rounds) in setups.items():
+            with new_trial(seed, rounds) as trial:
                 figures = setup(trial)
             columns[title].append(figures)
             print(f"seed {seed}, {title}:", "; ".join(f"{it}: {text(it, figures[it])}" for it in figures), flush=True)

@@ -1,5 +1,6 @@
 """Measures programs from outside, so that all are measured alike. Needs Linux."""
 
+import collections
 import contextlib
 import os
 import pathlib
@@ -63,13 +64,23 @@ class Program(contextlib.AbstractContextManager):
 
     def watch_memory(self):
         """The proportional set size (PSS) divides shared pages among the processes that use them."""
-        while self.process.poll() is None:
+        while self.reader.is_alive():
             pages = ""
             for pid in self.pids():
                 with contextlib.suppress(OSError):
                     pages += pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text()
             self.megabytes = max(self.megabytes, sum(map(int, re.findall(r"\nPss: +(\d+)", pages))) * 1024 / 1e6)
             time.sleep(1)
+
+    def cpu_seconds(self):
+        """Of the first process. It stays readable after its end, until 'finish'."""
+        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def peak_rss(self):
+        """Of the first process, in MB. Unlike 'megabytes', it counts shared pages in full, and misses no peak."""
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024 / 1e6
 
     def printed(self, pattern):
         """Seconds from the start, and the match, for each line that matches."""
@@ -114,15 +125,21 @@ class Wire(contextlib.AbstractContextManager):
         with contextlib.suppress(OSError):
             while True:
                 client, _ = self.listener.accept()
+                self.greet(client)
                 server = socket.create_connection(("127.0.0.1", self.server_port))
                 background(self.copy, client, server, self.up)
                 background(self.copy, server, client, self.down)
 
-    @staticmethod
-    def copy(source, target, counts):
+    def greet(self, client):
+        pass
+
+    def receive(self, source, is_up):
+        return source.recv(1 << 16)
+
+    def copy(self, source, target, counts):
         with contextlib.suppress(OSError):
             target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(1 << 16):
+            while data := self.receive(source, counts is self.up):
                 counts.append(len(data))
                 target.sendall(data)
             target.shutdown(socket.SHUT_WR)
@@ -130,3 +147,46 @@ class Wire(contextlib.AbstractContextManager):
     def __exit__(self, *_):
         self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
+
+
+class ThinLink(Wire):
+    """An HTTP proxy for one partner. All its connections share the same speed in each direction."""
+
+    SLICE_SECONDS = 0.02
+
+    def __init__(self, server_port, bits_per_second):
+        super().__init__()
+        self.server_port = server_port
+        self.bytes_per_second = bits_per_second / 8
+        self.busy_until = {True: 0, False: 0}
+        self.lock = threading.Lock()
+
+    def greet(self, client):
+        with client.makefile("rb") as request:
+            while request.readline().strip():
+                pass
+        client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+
+    def receive(self, source, is_up):
+        data = source.recv(int(self.bytes_per_second * self.SLICE_SECONDS))
+        with self.lock:
+            arrival = max(self.busy_until[is_up], time.monotonic()) + len(data) / self.bytes_per_second
+            self.busy_until[is_up] = arrival
+        time.sleep(max(0, arrival - time.monotonic()))
+        return data
+
+
+@contextlib.contextmanager
+def kafka_requests(broker):
+    """Yields a function that returns the requests that a Java program's broker has answered so far, by kind."""
+    pid = str(broker.process.pid)
+    command = [os.readlink(f"/proc/{pid}/exe"), pathlib.Path(__file__).with_name("KafkaRequests.java"), pid]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as meter:
+
+        def count():
+            print(file=meter.stdin, flush=True)
+            return collections.Counter({k: int(n) for k, n in re.findall(r"(\w+)=(\d+)", meter.stdout.readline())})
+
+        if not count():
+            raise SystemExit("The broker does not show its requests over JMX.")
+        yield count
