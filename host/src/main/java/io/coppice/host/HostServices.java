@@ -72,7 +72,7 @@ public final class HostServices implements AutoCloseable {
             log.cluster(),
             AggregatorConfig.applicationId(log.cluster().topicPrefix()),
             directory.resolve("streams"),
-            Math.min(2, Runtime.getRuntime().availableProcessors()),
+            1, // each further thread adds its own fetches and transactions to every round
             AggregatorConfig.DEFAULT_COMMIT_INTERVAL,
             0,
             MEMBER);

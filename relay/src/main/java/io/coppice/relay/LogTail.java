@@ -4,6 +4,7 @@ import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.RecordSource.Fetched;
+import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -24,13 +25,18 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * The newest records of most partitions in memory. So the brokers send each record once, however
+ * The newest records of all partitions in memory. So the brokers send each record once, however
  * many partners wait for it.
  */
 final class LogTail {
 
-  /** Holds the updates and aggregates of several rounds of a usual run. */
+  /** Holds the aggregates of several rounds of a usual run. */
   private static final long MEMORY_BYTES = 64 << 20;
+
+  /**
+   * Keepers read each round's updates. These are most of the log, so they push out nothing else.
+   */
+  private static final long UPDATE_BYTES = 8 << 20;
 
   private static final long ENTRY_BYTES = 256;
 
@@ -53,10 +59,31 @@ final class LogTail {
 
   private final Map<Place, Part> parts = new HashMap<>();
 
-  /** All records, the oldest first. */
-  private final Deque<Entry> order = new ArrayDeque<>();
+  /** Records that share a limit of bytes. The oldest go first. */
+  private final class Window {
+    private final Deque<Entry> order = new ArrayDeque<>();
+    private long room;
 
-  private long bytes;
+    Window(long bytes) {
+      room = bytes;
+    }
+
+    void add(Entry entry) {
+      parts.get(Place.of(entry)).entries.put(entry.offset(), entry);
+      order.add(entry);
+      room -= memory(entry);
+      while (room < 0) {
+        Entry oldest = order.remove();
+        Part part = parts.get(Place.of(oldest));
+        part.entries.remove(oldest.offset());
+        part.from = oldest.offset() + 1;
+        room += memory(oldest);
+      }
+    }
+  }
+
+  private final Window updates = new Window(UPDATE_BYTES);
+  private final Window others = new Window(MEMORY_BYTES);
 
   /** Who waits for which partitions. There may be a thousand, so only those concerned wake up. */
   private final Map<CountDownLatch, Set<Place>> waiting = new ConcurrentHashMap<>();
@@ -77,11 +104,9 @@ final class LogTail {
 
   /** Adds what follows, and wakes those who wait for it. */
   synchronized void add(Fetched fetched) {
-    for (Entry entry : fetched.entries()) {
-      parts.get(Place.of(entry)).entries.put(entry.offset(), entry);
-      order.add(entry);
-      bytes += memory(entry);
-    }
+    fetched
+        .entries()
+        .forEach(entry -> (entry.topic() == Topic.UPDATES ? updates : others).add(entry));
     Set<Place> changed = new HashSet<>();
     fetched
         .next()
@@ -93,13 +118,6 @@ final class LogTail {
                 changed.add(place);
               }
             });
-    while (bytes > MEMORY_BYTES) {
-      Entry oldest = order.remove();
-      Part part = parts.get(Place.of(oldest));
-      part.entries.remove(oldest.offset());
-      part.from = oldest.offset() + 1;
-      bytes -= memory(oldest);
-    }
     waiting.forEach(
         (news, places) -> {
           if (!Collections.disjoint(places, changed)) {

@@ -67,8 +67,8 @@ final class Reads implements AutoCloseable {
                   for (Topic topic : Topic.values()) {
                     int count = topic.isInternal() ? 0 : reader.partitions(topic);
                     partitions.put(topic, count);
-                    // Only audits read updates, and these are most of the log.
-                    for (int p = 0; p < count && topic != Topic.UPDATES; p++) {
+
+                    for (int p = 0; p < count; p++) {
                       places.add(new Place(topic, p));
                     }
                   }
@@ -123,9 +123,7 @@ final class Reads implements AutoCloseable {
     return newest.isPresent() ? newest.get() : older(partner, from, atMost);
   }
 
-  /**
-   * Adds what is in memory: updates never are, and other partitions would wait for them forever.
-   */
+  /** Adds what is in memory, so that no partition waits for the older records of another. */
   private Fetched older(Partner partner, Map<Place, Long> from, Duration atMost)
       throws InterruptedException {
     Map<Place, Long> old = new HashMap<>(from);

@@ -102,8 +102,8 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
 
   private final Map<RoundId, OpenRound> openRounds = new HashMap<>();
 
-  /** How many updates each run had in its last round. */
-  private final Map<String, Integer> lastContributors = new HashMap<>();
+  /** The last closed round of each run. The next one probably has as many updates. */
+  private final Map<String, RoundClosed> lastRounds = new HashMap<>();
 
   private ProcessorContext<byte[], SpecificRecord> context;
   private ReferenceStore references;
@@ -212,7 +212,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       // Report again if a shard is repeated: after another rejection, the sender may repeat the
       // same update.
       report(shard, Optional.of(attempt), Optional.empty(), message);
-      if (round.hasAll(lastContributors.getOrDefault(shard.getRunId(), 1), own)) {
+      if (round.hasAll(expectedUpdates(shard), own)) {
         context.commit(); // probably the last report that the coordinator waits for
       }
     }
@@ -223,6 +223,17 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
           shard.getKind(),
           shard.getShard());
     }
+  }
+
+  /** The coordinator first waits for all agents, and in a private run then for all keepers. */
+  private int expectedUpdates(UpdateShard newest) {
+    RoundClosed last = lastRounds.get(newest.getRunId());
+    if (last == null) {
+      return 1;
+    }
+    boolean isKeeper =
+        last.getUnblindings().stream().anyMatch(one -> one.getKeeper().equals(newest.getAgentId()));
+    return last.getContributors().size() + (isKeeper ? last.getUnblindings().size() : 0);
   }
 
   /** Checks a shard and reads it into {@link #values}. */
@@ -332,7 +343,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       context.forward(new Record<>(id.runId().getBytes(UTF_8), made, message.timestamp()), DIGESTS);
     }
     forget(id);
-    lastContributors.put(id.runId(), closed.getContributors().size());
+    lastRounds.put(id.runId(), closed);
     context.commit(); // all agents wait for the aggregates
     meters.closed(id.runId(), id.round());
     meters.onHeap(openRounds.size(), valuesOnHeap());
@@ -466,7 +477,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   private void finish(String runId) {
     int last = references.lastClosed(runId).orElse(ShardChecks.BEFORE_ALL_ROUNDS);
     forget(new RoundId(runId, last + ShardChecks.ROUNDS_AHEAD));
-    lastContributors.remove(runId);
+    lastRounds.remove(runId);
     meters.onHeap(openRounds.size(), valuesOnHeap());
   }
 

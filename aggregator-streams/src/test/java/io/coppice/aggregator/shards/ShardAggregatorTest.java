@@ -28,6 +28,7 @@ import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Unblinding;
 import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateShard;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -57,6 +58,7 @@ class ShardAggregatorTest {
 
   @TempDir Path directory;
   private final KeyPair keys = Signatures.newKeyPair();
+  private List<Unblinding> unblindings = List.of();
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
   private final RecordedUpdates updates = new RecordedUpdates();
   private MockTask task;
@@ -358,6 +360,25 @@ class ShardAggregatorTest {
   }
 
   @Test
+  void commitsOnceForAllKeepers() {
+    List<TestUpdate> round = round(0);
+    round.forEach(this::send);
+    unblindings =
+        round.stream()
+            .skip(1)
+            .map(one -> new Unblinding(one.submission.getAgentId(), one.digest()))
+            .toList();
+    close(0, round.subList(0, 1));
+    List<Boolean> commits = new ArrayList<>();
+    for (TestUpdate update : round(1)) {
+      task.context.resetCommit();
+      send(update);
+      commits.add(task.context.committed());
+    }
+    assertThat(commits).as("the agent, then two keepers").containsExactly(true, false, true);
+  }
+
+  @Test
   void repeatedCloseIsSummedOnce() {
     List<TestUpdate> round = round(0);
     round.forEach(this::send);
@@ -487,6 +508,7 @@ class ShardAggregatorTest {
             0,
             ByteBuffer.allocate(0),
             List.of());
+    closed.setUnblindings(unblindings);
     closed.setDigest(ContentDigest.of(RUN, closed));
     task.context.setRecordMetadata("closes", PARTITION, round);
     aggregator.process(

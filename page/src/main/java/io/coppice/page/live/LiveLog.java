@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 
 /**
@@ -104,6 +105,9 @@ public final class LiveLog implements AutoCloseable {
               reader.hasReachedEnd()
                   ? 1
                   : (double) entries / (entries + Math.max(1, reader.lag())));
+          if (reader.hasReachedEnd() && reader.lag() == 0) {
+            LockSupport.parkNanos(POLL.toNanos()); // otherwise each record would cost a request
+          }
         }
       }
     }

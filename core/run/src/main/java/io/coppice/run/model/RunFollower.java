@@ -288,7 +288,9 @@ public final class RunFollower implements AutoCloseable {
     reader.followFrom(Topic.AGGREGATES, checkpoint.aggregatePositions(), since);
     if (detail == FoldDetail.DECISIONS) {
       reader.followSince(List.of(Topic.IMPORTANCE), since);
-      reader.followSince(List.of(Topic.SUBMISSIONS), runPartition, since);
+      if (!run.isPrivate()) { // blinded submissions have neither losses nor masks
+        reader.followSince(List.of(Topic.SUBMISSIONS), runPartition, since);
+      }
     }
     listener.started(
         checkpoint.round(),
