@@ -28,6 +28,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.apache.kafka.common.cache.Cache;
+import org.apache.kafka.common.cache.LRUCache;
+import org.apache.kafka.common.cache.SynchronizedCache;
 
 /**
  * The partners that were invited: a file for each, which holds public keys only. Relays that share
@@ -56,6 +59,10 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
 
   /** How long an invitation is valid. */
   private static final int VALID_DAYS = 14;
+
+  /** By name and content. Each request reads its partner's file, so a withdrawal counts at once. */
+  private static final Cache<List<String>, Partner> PARSED =
+      new SynchronizedCache<>(new LRUCache<>(4096));
 
   /**
    * An invited partner.
@@ -122,19 +129,27 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
       return Optional.empty();
     }
     try {
-      List<String> lines = Files.readAllLines(directory.resolve(name));
-      String[] invited = lines.getFirst().split(" ");
-      return Optional.of(
-          new Partner(
-              name,
-              PublicKeys.fromBase64(invited[0]),
-              LocalDate.parse(invited[1]),
-              lines.stream().skip(1).map(line -> TrustedKeysFile.parse("", line)).findFirst()));
+      return Optional.of(parse(name, Files.readString(directory.resolve(name))));
     } catch (NoSuchFileException e) {
       return Optional.empty(); // just withdrawn
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  private static Partner parse(String name, String text) {
+    Partner partner = PARSED.get(List.of(name, text));
+    if (partner == null) {
+      String[] invited = text.lines().findFirst().orElseThrow().split(" ");
+      partner =
+          new Partner(
+              name,
+              PublicKeys.fromBase64(invited[0]),
+              LocalDate.parse(invited[1]),
+              text.lines().skip(1).map(line -> TrustedKeysFile.parse("", line)).findFirst());
+      PARSED.put(List.of(name, text), partner);
+    }
+    return partner;
   }
 
   /**

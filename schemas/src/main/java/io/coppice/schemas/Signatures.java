@@ -11,6 +11,9 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.X509EncodedKeySpec;
+import org.apache.kafka.common.cache.Cache;
+import org.apache.kafka.common.cache.LRUCache;
+import org.apache.kafka.common.cache.SynchronizedCache;
 import org.apache.kafka.common.utils.Utils;
 
 /**
@@ -20,6 +23,13 @@ import org.apache.kafka.common.utils.Utils;
 public final class Signatures {
 
   private static final String ALGORITHM = "Ed25519";
+
+  /**
+   * Digests of the latest signatures that were valid, each with its message and key. A partner
+   * meets each signature three times: to unblind, to verify the round, and to recompute the model.
+   */
+  private static final Cache<ByteBuffer, Boolean> VALID =
+      new SynchronizedCache<>(new LRUCache<>(4096));
 
   private Signatures() {}
 
@@ -110,6 +120,15 @@ public final class Signatures {
 
   /** Whether a signature over a digest is that of a key. */
   public static boolean isSigned(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
+    ByteBuffer all = ContentDigest.ofValues("ValidSignature", digest, signed, encode(key));
+    boolean isValid = VALID.get(all) != null || verify(digest, signed, key);
+    if (isValid) {
+      VALID.put(all, true);
+    }
+    return isValid;
+  }
+
+  private static boolean verify(ByteBuffer digest, ByteBuffer signed, PublicKey key) {
     try {
       Signature signature = Signature.getInstance(ALGORITHM);
       signature.initVerify(key);

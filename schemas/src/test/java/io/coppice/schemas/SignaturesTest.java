@@ -28,6 +28,10 @@ class SignaturesTest {
   @Test
   void rejectsBytesThatAreNotASignature() {
     UpdateSubmitted submission = submission();
+    submission.setSignature(Signatures.sign(submission, keys.getPrivate()));
+    assertThat(Signatures.isSignedBy(submission, keys.getPublic()))
+        .as("now it is remembered")
+        .isTrue();
     for (int length : new int[] {0, 63, 64, 65}) {
       submission.setSignature(ByteBuffer.allocate(length));
       assertThat(Signatures.isSignedBy(submission, keys.getPublic())).as("%d", length).isFalse();

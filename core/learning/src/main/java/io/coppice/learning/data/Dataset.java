@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntUnaryOperator;
@@ -32,6 +33,9 @@ import java.util.stream.Stream;
  * <p>Files name classes and columns. A run numbers and scales them: {@link #fit}.
  */
 public final class Dataset {
+
+  private static final long MOST_CACHED_BYTES = 8 << 20;
+  private static final long CACHE_ENTRY_BYTES = 64;
 
   private final Shape shape;
   private final Samples samples;
@@ -357,6 +361,17 @@ public final class Dataset {
    */
   public void copySample(int index, float[] target, int offset) {
     samples.copy(position(index), target, offset);
+  }
+
+  /**
+   * The same fitted samples, for training only. A small table then encodes each row once, because
+   * that takes longer than a pruned network needs to learn from it.
+   */
+  public Dataset cached() {
+    long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * imageSize());
+    return samples.areImages() || bytes > MOST_CACHED_BYTES
+        ? this
+        : with(new Samples.Cached(samples, imageSize(), new ConcurrentHashMap<>()), labels);
   }
 
   /** The same samples, but nobody learns from a column. */

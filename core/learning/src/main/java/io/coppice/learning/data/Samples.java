@@ -1,5 +1,6 @@
 package io.coppice.learning.data;
 
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -244,6 +245,21 @@ public interface Samples {
       source.copy(sample, target, offset);
       for (int i = 0; i < bounds.size(); i++) {
         target[offset + i] = bounds.get(i).clamp(target[offset + i]);
+      }
+    }
+  }
+
+  /** Samples of {@code size} values that are computed only once. */
+  record Cached(Samples source, int size, Map<Integer, float[]> known) implements Derived {
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      float[] values = known.get(sample);
+      if (values == null) {
+        source.copy(sample, target, offset);
+        known.put(sample, Arrays.copyOfRange(target, offset, offset + size));
+      } else {
+        System.arraycopy(values, 0, target, offset, size);
       }
     }
   }

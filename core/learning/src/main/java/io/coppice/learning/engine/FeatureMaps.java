@@ -162,9 +162,11 @@ record FeatureMaps(
       for (int y = 0; y < shape.height(); y++) {
         int p = (c * shape.height() + y) * width;
         int q = row(c, y);
-        for (int n = 0; n < samples; n++, p += pitch) {
-          for (int x = 0; x < width; x++) {
-            target[p + x] = values[q + x * batch + n];
+        for (int x = 0;
+            x < width;
+            x++) { // the outer loop, because the rows of a table have width 1
+          for (int n = 0; n < samples; n++) {
+            target[p + n * pitch + x] = values[q + x * batch + n];
           }
         }
       }

@@ -115,6 +115,7 @@ public final class SoloTrainer {
 
   private float[] train(Plan plan, Dataset samples) {
     LocalTrainer trainer = new LocalTrainer(network, loss, BATCH);
+    Dataset cached = samples.cached();
     Random random = new Random(0);
     float[] model = start.clone();
     for (int done = 0; done < plan.steps(); done += STEPS) {
@@ -122,7 +123,7 @@ public final class SoloTrainer {
       double rate = plan.rate() * (plan.steps() - done) / plan.steps();
       int[] batches = random.ints(STEPS * BATCH, 0, samples.size()).toArray();
       mask.scatterAdd(
-          trainer.train(samples, batches, STEPS, model, mask, rate, null).activeDelta(), model);
+          trainer.train(cached, batches, STEPS, model, mask, rate, null).activeDelta(), model);
       double share = Math.min(0.1, STEPS * rate * WeightDecay.ofSamples(samples.size()));
       pull(model, (float) (share * WeightDecay.ofClasses(network.classes())));
     }

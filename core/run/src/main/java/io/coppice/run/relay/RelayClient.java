@@ -109,7 +109,11 @@ public final class RelayClient {
 
   private final Membership membership;
   private final Optional<Proxy> proxy;
-  private final HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(CONNECTION);
+
+  /** No handler blocks, and passing each step to a pool would cost more than the step itself. */
+  private final HttpClient.Builder builder =
+      HttpClient.newBuilder().connectTimeout(CONNECTION).executor(Runnable::run);
+
   private volatile HttpClient http;
   private volatile long heard = System.nanoTime();
 

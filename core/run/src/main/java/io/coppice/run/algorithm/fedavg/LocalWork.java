@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.Network;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.LargestImportance;
@@ -33,6 +34,7 @@ final class LocalWork implements ClientWork {
   private final RunDefinition run;
   private final String agentId;
   private final AgentData data;
+  private final Dataset cached;
   private final Device device;
   private final BatchSequence batches;
   private final LocalTraining training;
@@ -51,6 +53,7 @@ final class LocalWork implements ClientWork {
     this.run = run;
     this.agentId = agentId;
     this.data = data;
+    this.cached = data.train().cached();
     this.device = device;
 
     this.training = run.definition().getTraining();
@@ -96,7 +99,7 @@ final class LocalWork implements ClientWork {
           long start = System.nanoTime();
           LocalUpdate update =
               trainer.train(
-                  data.train(),
+                  cached,
                   samples,
                   training.getLocalSteps(),
                   model.parameters(),
