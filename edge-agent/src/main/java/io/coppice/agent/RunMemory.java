@@ -19,6 +19,9 @@ public final class RunMemory {
 
   private static final long MB = 1 << 20;
 
+  /** With less, a small heap would be fully collected in every round. */
+  private static final long LEAST_GROWTH = 12 * MB;
+
   private final LongSupplier freeHeap;
 
   /** Megabytes by run id. */
@@ -44,12 +47,12 @@ public final class RunMemory {
   }
 
   /**
-   * From now on, collects garbage whenever the heap has grown by a tenth. By itself, the serial
+   * From now on, collects garbage whenever the heap has clearly grown. By itself, the serial
    * collector lets old garbage pile up until the heap has its greatest size.
    */
   static void keepHeapNear(long bytes) {
     Runtime java = Runtime.getRuntime();
-    boolean hasGrown = java.totalMemory() > 1.1 * bytes;
+    boolean hasGrown = java.totalMemory() > bytes + Math.max(bytes / 10, LEAST_GROWTH);
     if (hasGrown) {
       java.gc();
     }

@@ -21,9 +21,13 @@ final class DenseLinear implements WeightComputation {
   /** Columns of such a block, so that inputs and their gradients stay in the caches, too. */
   private static final int WIDTH = 512;
 
-  /** Servers have ND4J, for networks that only infer. What partners install has not. */
+  /** Servers use ND4J, for networks that only infer. Partners lack it, or turn it off. */
   private static final boolean HAS_ND4J =
-      DenseLinear.class.getResource("/org/nd4j/linalg/factory/Nd4j.class") != null;
+      !Boolean.getBoolean("coppice.without-nd4j")
+          && DenseLinear.class.getResource("/org/nd4j/linalg/factory/Nd4j.class") != null;
+
+  /** Loading ND4J takes seconds and over 100 MB, which smaller layers never earn back. */
+  private static final int LEAST_NATIVE_WEIGHTS = 1 << 20;
 
   private final WeightedLayer layer;
   private final int rows;
@@ -78,7 +82,8 @@ final class DenseLinear implements WeightComputation {
     this.y = new float[rows * Kernels.withSlack(batch)];
     this.x = allGradients == null ? null : new float[batch * pitch];
     this.xGradient = layer.inGradient() == null ? null : new float[batch * pitch];
-    this.product = allGradients == null && HAS_ND4J ? new NativeProduct(rows, pitch, batch) : null;
+    boolean isNative = allGradients == null && HAS_ND4J && weights.length >= LEAST_NATIVE_WEIGHTS;
+    this.product = isNative ? new NativeProduct(rows, pitch, batch) : null;
   }
 
   @Override

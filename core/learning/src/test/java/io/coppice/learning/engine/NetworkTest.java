@@ -25,6 +25,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
 import java.util.function.DoubleSupplier;
+import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
@@ -74,6 +75,18 @@ class NetworkTest {
                 new LayerSpec.Linear("e", 3, KaimingUniform.DEFAULT)));
     Random random = new Random(seed);
     check(stack, batch, random, () -> random.nextInt(3) - 1, DENSITIES);
+  }
+
+  /** Only a layer of this size infers with ND4J. */
+  @Example
+  void wideLinearLayerMatchesTheReference() {
+    LayerStack stack =
+        new LayerStack(
+            new Shape(1030, 1, 1),
+            List.of(
+                new LayerSpec.Flatten(), new LayerSpec.Linear("a", 1025, KaimingUniform.DEFAULT)));
+    Random random = new Random(1);
+    check(stack, 5, random, () -> random.nextInt(3) - 1, new double[] {0.9});
   }
 
   @Property(tries = 20, seed = "8")
