@@ -163,7 +163,7 @@ public final class RunStarter {
     }
     draft.aboutNetwork().ifPresent(notes::add);
     notes.forEach(out::println);
-    TrainingDefaults.explain(choices, draft, out);
+    TrainingDefaults.explain(choices, draft, run, out);
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       tellOfNoise(RunDefinition.of(run, 0), earlier);
     }

@@ -26,6 +26,7 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +38,7 @@ import org.slf4j.LoggerFactory;
 final class CentralEvaluator extends RunWorker {
 
   /** Who evaluates, in {@link RoundEvaluated#getEvaluator}. */
-  static final String NAME = "evaluator";
+  static final String NAME = EvaluationRecords.EVALUATOR;
 
   private static final Logger LOG = LoggerFactory.getLogger(CentralEvaluator.class);
 
@@ -104,6 +105,9 @@ final class CentralEvaluator extends RunWorker {
   void polled() {
     if (follower.fold().hasModel()) {
       evaluateIfDue(follower.fold().nextRound() - 1);
+    }
+    if (follower.isCaughtUp() && follower.lag() == 0) {
+      LockSupport.parkNanos(POLL.toNanos()); // no round waits for it, so it reads in batches
     }
   }
 

@@ -4,30 +4,52 @@ import static io.coppice.learning.Preconditions.unless;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.user.Figures;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
- * Notices when a run has not improved for {@code evaluation.patience} rounds. Evaluations from
- * before the pruning is done do not count: those models are larger than what the run is for.
+ * Notices when a run has not improved for {@code evaluation.patience} rounds, or keeps getting
+ * worse. A cut lowers the score for a while, so the comparison starts again after each one.
  */
 final class EarlyStopping {
 
+  /** Smaller gains are no progress. They may add up, though. */
+  private static final double LEAST_GAIN = 0.001;
+
+  /** The same as a share of the loss, which shows progress where a score only jumps. */
+  private static final double LEAST_FALL = 0.005;
+
+  /** A model is cut when its density has fallen to this share. */
+  private static final double CUT = 0.95;
+
   private final RunDefinition run;
-  private final int rounds;
-  private final int firstRound;
-  private double best = Double.NEGATIVE_INFINITY;
-  private int bestRound;
+  private final int patience;
+
+  /** Until this round, the model is larger than what the run is for. */
+  private int lastPruning;
+
+  /** The best evaluation before the last cut; null if there was none. */
+  private MetricsSummary beforeCut;
+
+  /** The first, best and latest evaluation since then; null before the first. */
+  private MetricsSummary first;
+
+  private MetricsSummary best;
+  private MetricsSummary previous;
+  private double lowestLoss;
+  private int lastProgress;
   private boolean ended;
 
   EarlyStopping(RunDefinition run) {
     this.run = run;
-    this.rounds = run.definition().getEvaluation().getPatience();
+    this.patience = run.definition().getEvaluation().getPatience();
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
-    this.firstRound = rounds == 0 ? 0 : policy.lastPruning(run.definition()) + 1;
-    this.bestRound = firstRound;
+    this.lastPruning = patience == 0 ? -1 : policy.lastPruning(run.definition());
   }
 
   /**
@@ -37,17 +59,78 @@ final class EarlyStopping {
    */
   Optional<String> take(RoundEvaluated evaluated) {
     int round = evaluated.getRound();
-    if (rounds == 0 || ended || round < firstRound) {
+    if (patience == 0 || ended || round < 0 || round == run.lastRound()) {
       return Optional.empty();
     }
-    MetricsSummary verdict = new MetricsSummary(run, evaluated);
-    if (verdict.score() > best) {
-      best = verdict.score();
-      bestRound = round;
+    MetricsSummary now = new MetricsSummary(run, evaluated);
+    boolean isCut = first != null && evaluated.getDensity() < CUT * first.evaluated().getDensity();
+    if (isCut) {
+      noteCut(round);
     }
-    ended = round - bestRound >= rounds;
-    String score = Figures.decimals(best, 4);
+    if (first == null || isCut || first.round() <= lastPruning) {
+      first = now;
+      best = now;
+      previous = now;
+      lowestLoss = now.loss();
+      lastProgress = round;
+    }
+    noteProgress(now);
+    Optional<String> reason = reasonToEnd(now).filter(_ -> !isInDip(now));
+    previous = now;
+    ended = reason.isPresent();
+    return reason;
+  }
+
+  private void noteCut(int round) {
+    beforeCut = beforeCut != null && beforeCut.score() > best.score() ? beforeCut : best;
+    if (hasPolicy(UnitPruning.NAME)) {
+      // Its schedule leaves room for a late first cut, which is no longer needed.
+      int rest = (UnitPruning.DECISIONS - 1) * run.decisions().every();
+      lastPruning = Math.min(lastPruning, round - 1 + rest);
+    }
+  }
+
+  private void noteProgress(MetricsSummary now) {
+    if (now.score() > best.score() + LEAST_GAIN) {
+      best = now;
+      lastProgress = now.round();
+    }
+    if (now.loss() < lowestLoss * (1 - LEAST_FALL)) {
+      lowestLoss = now.loss();
+      lastProgress = now.round();
+    }
+  }
+
+  private Optional<String> reasonToEnd(MetricsSummary now) {
+    String score = Figures.decimals(best.score(), 4);
+    int stalled = now.round() - lastProgress;
+    // Two clear steps down, because scores swing while the partners' data pull in different ways.
+    if (previous.scoresClearlyBelow(best)
+        && now.scoresClearlyBelow(previous)
+        && 2 * stalled >= patience) {
+      return Optional.of(
+          "%s keeps falling from %s in round %d".formatted(now.scoreName(), score, best.round()));
+    }
+    boolean mayStartLate = best.isGuessing(1) && 2 * now.round() < run.lastRound();
     return unless(
-        !ended, "no better %s than %s since round %d", verdict.scoreName(), score, bestRound);
+        stalled < patience || mayStartLate,
+        "no better %s than %s since round %d",
+        now.scoreName(),
+        score,
+        best.round());
+  }
+
+  /** Whether the model has yet to recover from a cut, or the next evaluation will show one. */
+  private boolean isInDip(MetricsSummary now) {
+    int every = run.definition().getEvaluation().getEvery();
+    boolean isAboutToBeCut =
+        hasPolicy(PruneFl.NAME)
+            && run.decisions().every() > every
+            && IntStream.range(now.round(), now.round() + every).anyMatch(run::newMaskAfter);
+    return isAboutToBeCut || (beforeCut != null && best.scoresClearlyBelow(beforeCut));
+  }
+
+  private boolean hasPolicy(String name) {
+    return run.definition().getPruning().getPolicy().equals(name);
   }
 }

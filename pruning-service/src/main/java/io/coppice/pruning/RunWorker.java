@@ -22,7 +22,7 @@ abstract class RunWorker extends Supervised.Work implements RunFollower.Listener
   /** Enough that short runs need not wait for a long one. */
   static final int HISTORY_READERS = 4;
 
-  private static final Duration POLL = Duration.ofMillis(250);
+  static final Duration POLL = Duration.ofMillis(250);
 
   final Log log;
   final RunDefinition run;

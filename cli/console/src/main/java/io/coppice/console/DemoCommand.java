@@ -50,6 +50,7 @@ final class DemoCommand extends Subcommand {
     return isUsual
         ? draft
             .orElse("rounds", "50") // steps shrink over the rounds, so the model settles by then
+            .orElse("evaluation.patience", "0") // so that a seed always gives the same model
             .orElse("pruning.importance", "last-round")
             .orElse("pruning.initial.decide-every", "10")
         : draft;

@@ -3,6 +3,8 @@ package io.coppice.run;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.Shards;
+import io.coppice.learning.pruning.UnitMasks;
+import io.coppice.learning.pruning.Units;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contribution;
@@ -19,6 +21,7 @@ import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 
@@ -129,5 +132,17 @@ public final class TestRecords {
               NONE));
     }
     return blocks;
+  }
+
+  /** The mask that leaves so many units of each hidden layer. */
+  public static Mask firstUnits(RunDefinition run, int count) {
+    Units units = Units.of(run.architecture().stack());
+    BitSet active = new BitSet();
+    for (Units.Group group : units.groups()) {
+      Arrays.stream(group.units())
+          .limit(group.fixed() ? Long.MAX_VALUE : count)
+          .forEach(active::set);
+    }
+    return new UnitMasks(units, run.layout()).mask(active);
   }
 }

@@ -5,6 +5,7 @@ import io.coppice.partner.trainer.VerifiedWeights;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.RunRecords;
@@ -23,9 +24,6 @@ import java.util.Set;
 
 /** {@code coppice.evaluate}: tests the models of a run with the operator's script. */
 final class ScriptEvaluator implements RunFollower.Listener {
-  /** In the log, the figures of the operator's test set have this name. */
-  private static final String NAME = "evaluator";
-
   private final Log log;
   private final RunDefinition run;
   private final ScriptTrainer script;
@@ -90,7 +88,8 @@ final class ScriptEvaluator implements RunFollower.Listener {
   }
 
   private void note(MetricEntry metric) {
-    if (metric.getEvent() instanceof RoundEvaluated done && done.getEvaluator().equals(NAME)) {
+    if (metric.getEvent() instanceof RoundEvaluated done
+        && done.getEvaluator().equals(EvaluationRecords.EVALUATOR)) {
       evaluated.add(done.getRound());
     }
   }
@@ -98,7 +97,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
   private void evaluate(int round, Mask mask, float[] parameters) {
     if (evaluated.add(round)) {
       script
-          .test(run.id(), round, mask, parameters, NAME)
+          .test(run.id(), round, mask, parameters, EvaluationRecords.EVALUATOR)
           .ifPresent(figures -> log.tell(run.id(), figures));
     }
   }

@@ -144,6 +144,7 @@ public final class Comparison {
       return data.suit(options.draft.withPolicy(policy));
     }
     return data.suit(options.draft.withPolicy(policy).orElse("training.local-steps", "5"))
+        .orElse("evaluation.patience", "0") // all policies get the same rounds
         .orElse("training.learning-rate-decay", "1")
         .orElse("training.server-optimiser", "plain");
   }

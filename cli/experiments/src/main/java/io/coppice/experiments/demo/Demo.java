@@ -84,7 +84,7 @@ public record Demo(
         && !draft.solves()) {
       warnOfFewSamples(shares, run.getTraining().getBatchSize());
     }
-    TrainingDefaults.explain(data.choices(), draft, out);
+    TrainingDefaults.explain(data.choices(), draft, run.build(), out);
     Interruptible.run(
         () -> {
           try (Federation federation = Federation.start(directory, port, data.test(), out)) {

@@ -1,6 +1,8 @@
 package io.coppice.run.draft;
 
 import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.run.draft.PruningDefaults.COST;
+import static io.coppice.run.draft.PruningDefaults.POLICY;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.model.Mask;
@@ -9,6 +11,7 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
@@ -23,6 +26,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -35,8 +39,6 @@ import java.util.stream.Stream;
 public final class Continuation {
 
   private static final String LAST = "last";
-  private static final String POLICY = "pruning.policy";
-  private static final String COST = "pruning.target-cost";
   private static final String PRIVACY = "privacy";
   private static final String MEMBERS =
       "agents\\.(expected|quorum|trusted-keys)|privacy\\.(partners|keepers|quorum)";
@@ -44,11 +46,18 @@ public final class Continuation {
   /** Settings that are not taken over if the user changes another one. */
   private static final Map<String, String> DEPENDS =
       Map.of(
-          "encoding\\..*|evaluation.mode|agents.participants|training.(weights|clip)|cost", PRIVACY,
-          "agents.quorum|agents.participants", "agents.expected",
-          "privacy.keepers", "privacy.partners",
-          "training.server-learning-rate", "training.server-optimiser",
-          "cost", "training.local-steps");
+          "encoding\\..*|evaluation.mode|agents.participants|training.(weights|clip)|cost",
+          PRIVACY,
+          "agents.quorum|agents.participants",
+          "agents.expected",
+          "privacy.keepers",
+          "privacy.partners",
+          "evaluation.patience",
+          "evaluation.mode",
+          "training.server-learning-rate",
+          "training.server-optimiser",
+          "cost",
+          "training.local-steps");
 
   private Continuation() {}
 
@@ -192,12 +201,19 @@ public final class Continuation {
     if (!policy.equals(run.getPruning().getPolicy()) || hasDensity(draft)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
+    if (isCut(run) && !policy.equals(UnitPruning.NAME)) {
+      dropped.add(PruningDefaults.EVERY); // it means something else to other policies
+    }
+    if (draft.text("rounds").isPresent()) {
+      dropped.add(RunDraft.PATIENCE);
+    }
     boolean hasDifferentialPrivacy =
         draft.text(Settings.EPSILON).isPresent()
             ? draft.hasDifferentialPrivacy()
             : earlier.hasDifferentialPrivacy() && next.isPrivate();
     if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
       dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)|encoding.bits");
+      dropped.add(RunDraft.PATIENCE);
     }
     if (!isCut(run) && FineTuning.isIn(run)) {
       dropped.addAll(FineTuning.DEFAULTS.keySet());
@@ -224,11 +240,15 @@ public final class Continuation {
         .orElse("pruning.initial", "false");
   }
 
-  /** Other policies than units would prune further in every run, so their masks stay fixed. */
+  /**
+   * Other policies than units would prune further in every run, so their masks stay fixed. So do
+   * those that were cut by default: new units would undo the smaller updates.
+   */
   private static String policy(RunDraft draft, TrainingRun earlier) {
-    boolean cuts = draft.text(COST).isPresent() || isCut(earlier);
+    boolean cuts =
+        draft.text(COST).isPresent() || (isCut(earlier) && !PruningDefaults.areIn(earlier));
     String usual = cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING;
-    String further = Algorithm.of(earlier).solvesHead() ? Surgeon.NAME : "prunefl";
+    String further = Algorithm.of(earlier).solvesHead() ? Surgeon.NAME : PruneFl.NAME;
     return draft.text(POLICY).orElse(hasDensity(draft) ? further : usual);
   }
 
@@ -268,7 +288,9 @@ public final class Continuation {
       next = next.keepingTask();
     }
     boolean cutsAgain =
-        isCut(earlier.definition()) && policy(draft, earlier.definition()).equals(UnitPruning.NAME);
+        policy(draft, earlier.definition()).equals(UnitPruning.NAME)
+            && earlier.isComputable()
+            && (isCut(earlier.definition()) || UnitPruning.isCut(earlier.architecture(), mask));
     return cutsAgain ? next.orValue(COST, targetCost(earlier, mask, outputs)) : next;
   }
 
@@ -284,9 +306,10 @@ public final class Continuation {
     Architecture network = earlier.architecture();
     Architecture wider = ContinuedModel.network(earlier, classes).orElseThrow();
     double full = UnitPruning.cost(network, Mask.full(network.layout()));
-    double reached =
-        earlier.continuesFrom().isEmpty() ? Math.nextUp(UnitPruning.cost(network, mask) / full) : 1;
-    double share = Math.min(reached, earlier.definition().getPruning().getTargetCost());
+    double reached = Math.nextUp(UnitPruning.cost(network, mask) / full);
+    double target =
+        Objects.requireNonNullElse(earlier.definition().getPruning().getTargetCost(), reached);
+    double share = earlier.continuesFrom().isEmpty() ? Math.min(reached, target) : target;
     return share * (full / UnitPruning.cost(wider, Mask.full(wider.layout())));
   }
 }

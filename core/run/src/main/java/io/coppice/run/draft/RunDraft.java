@@ -1,5 +1,7 @@
 package io.coppice.run.draft;
 
+import static io.coppice.run.draft.PruningDefaults.COST;
+import static io.coppice.run.draft.PruningDefaults.POLICY;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
 
@@ -19,6 +21,7 @@ import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.settings.ModelFile;
@@ -69,10 +72,10 @@ public final class RunDraft {
 
   private static final String RUN = "run";
   private static final String DATA = "data.";
-  private static final String POLICY = "pruning.policy";
+
   private static final String TRUSTED_KEYS = "agents.trusted-keys";
   private static final String PRIVACY = "privacy";
-  private static final String PATIENCE = "evaluation.patience";
+  static final String PATIENCE = "evaluation.patience";
 
   /**
    * @param place start of messages about it, such as the line in a file
@@ -325,13 +328,44 @@ public final class RunDraft {
         .toList();
   }
 
+  /**
+   * The settings of pruning and early stopping that follow from the others.
+   *
+   * @param run has all settings before {@code evaluation.patience}
+   */
+  List<Choice> lateChoices(TrainingRun run) {
+    if (!trainsNetwork() || solves() || hasDifferentialPrivacy()) {
+      return List.of();
+    }
+    List<Choice> choices = new ArrayList<>();
+    if (isPrivate() && chosen(POLICY).isEmpty() && !asksForPruneFl()) {
+      choices.addAll(PruningDefaults.of(run));
+      if (given.containsKey(COST)) { // also where the default would not cut
+        choices.set(0, new Choice(POLICY, UnitPruning.NAME, "you have set " + COST));
+      }
+    }
+    if (text("rounds").isEmpty() && !continues()) {
+      TrainingDefaults.patience(run).ifPresent(choices::add);
+    }
+    choices.removeIf(choice -> chosen(choice.key()).isPresent());
+    return choices;
+  }
+
+  /** Settings such as {@code --density} need no {@code --pruning prunefl}. */
+  private boolean asksForPruneFl() {
+    return text(COST).isEmpty()
+        && given.keySet().stream()
+            .filter(key -> key.matches("pruning\\..*|encoding.importance.*|cost"))
+            .anyMatch(key -> !given.get(key).text().equals("false"));
+  }
+
   /** A copy with another policy, without the settings that only the old policy uses. */
   public RunDraft withPolicy(String name) {
     RunDraft draft = new RunDraft(this);
     draft.given.put(POLICY, new Given(TextNode.valueOf(name), "", "--policies"));
     MaskPolicy policy = policy(name, new ArrayList<>());
     draft.given.keySet().removeIf(key -> isForeign(policy, key));
-    if (!name.equals("prunefl")) {
+    if (!name.equals(PruneFl.NAME)) {
       draft.given.keySet().removeIf(key -> key.startsWith("encoding.importance"));
     }
     return draft;
@@ -477,6 +511,13 @@ public final class RunDraft {
         run.setModel(UserError.reading("--model", () -> ModelFile.toLog(Pretrained.network(this))));
         read.add(FILE);
         continue;
+      }
+      if (setting.key().equals(PATIENCE) && found.isEmpty()) {
+        try {
+          lateChoices(run).forEach(choice -> chosen.put(choice.key(), choice.value()));
+        } catch (IllegalArgumentException e) {
+          // The network does not fit its data. The rules say why.
+        }
       }
       Given value = given.get(setting.key());
       if ((value == null && !found.isEmpty()) || !read.containsAll(setting.kind().needs())) {
@@ -646,7 +687,7 @@ public final class RunDraft {
   private void checkPatience(TrainingRun run, MaskPolicy policy, List<String> found) {
     int patience = run.getEvaluation().getPatience();
     int left = run.getRounds() - 1 - policy.lastPruning(run);
-    if (patience > 0 && patience >= left) {
+    if (given.containsKey(PATIENCE) && patience > 0 && patience >= left) {
       String why =
           left > 1
               ? "; it must be less than the number of rounds after the last pruning, " + left

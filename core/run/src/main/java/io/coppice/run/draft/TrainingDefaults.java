@@ -9,9 +9,14 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.run.Choice;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.EvaluationMode;
+import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Derives from the size of a table, or of few images, which network to train and for how long. */
@@ -125,6 +130,21 @@ public final class TrainingDefaults {
         : new Choice(NETWORK, "mlp", "the images are too small for others");
   }
 
+  /** Three evaluations, or a fifth of a long run, because late gains come slowly. */
+  static Optional<Choice> patience(TrainingRun run) {
+    if (!ImportedNetwork.isComputable(run)
+        || run.getEvaluation().getMode() != EvaluationMode.CENTRAL) {
+      return Optional.empty();
+    }
+    int rounds =
+        Math.clamp(3L * run.getEvaluation().getEvery(), run.getRounds() / 5, run.getRounds());
+    return Optional.of(
+        new Choice(
+            RunDraft.PATIENCE,
+            String.valueOf(rounds),
+            "rounds without progress on test data end the run, unless you give --rounds"));
+  }
+
   /** Whether images are large enough for the usual network. */
   public static boolean fitsLenet(Dataset data) {
     try {
@@ -144,13 +164,16 @@ public final class TrainingDefaults {
   }
 
   /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */
-  public static void explain(List<Choice> choices, RunDraft draft, PrintWriter out) {
-    explain("Chosen for this data; options change it", choices, 21, out);
+  public static void explain(
+      List<Choice> choices, RunDraft draft, TrainingRun run, PrintWriter out) {
+    List<Choice> all = Stream.concat(choices.stream(), draft.lateChoices(run).stream()).toList();
+    explain("Chosen for this data; options change it", all, 25, out);
     explain(
         "Follows from " + draft.algorithm().orElse(Settings.EPSILON),
         draft.algorithmChoices(),
         29,
         out);
+    PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(out::println);
   }
 
   private static void explain(String title, List<Choice> choices, int width, PrintWriter out) {

@@ -13,6 +13,9 @@ import java.util.OptionalDouble;
 /** Converts evaluations between memory and log. */
 public final class EvaluationRecords {
 
+  /** The name under which the operator evaluates on its test data, and stops runs early. */
+  public static final String EVALUATOR = "evaluator";
+
   private EvaluationRecords() {}
 
   /**

@@ -22,9 +22,11 @@ import java.util.OptionalDouble;
  */
 public final class PruneFl implements MaskPolicy {
 
+  public static final String NAME = "prunefl";
+
   @Override
   public String name() {
-    return "prunefl";
+    return NAME;
   }
 
   @Override

@@ -30,10 +30,11 @@ public final class UnitPruning implements MaskPolicy {
 
   public static final String NAME = "units";
 
-  private static final int DECISIONS = 6;
+  /** Those that cut. They follow each other without a gap. */
+  public static final int DECISIONS = 6;
 
   /** Shortest run in which each decision gets a round of its own. */
-  private static final int LEAST_ROUNDS = 8;
+  public static final int LEAST_ROUNDS = 8;
 
   /** Largest share of a layer's units that one decision cuts. */
   private static final double MAX_DECREASE = 0.5;
@@ -120,6 +121,31 @@ public final class UnitPruning implements MaskPolicy {
     return UnitDecision.cost(units, active, costs(network.stack(), units));
   }
 
+  /** The share of a network's cost that remains if all units are cut that may be. */
+  public static double leastCost(Architecture network) {
+    Units units = Units.of(network.stack());
+    double[] costs = costs(network.stack(), units);
+    double[] equal = new double[units.count()];
+    return UnitDecision.decide(units, all(units), equal, costs, steps(units), 1, 0, 0).cost()
+        / UnitDecision.cost(units, all(units), costs);
+  }
+
+  /** Whether a mask lacks whole units, and no other weights. */
+  public static boolean isCut(Architecture network, Mask mask) {
+    UnitMasks masks = new UnitMasks(Units.of(network.stack()), network.layout());
+    return mask.density() < 1 && masks.mask(masks.active(mask)).equals(mask);
+  }
+
+  private static BitSet all(Units units) {
+    BitSet all = new BitSet();
+    all.set(0, units.count());
+    return all;
+  }
+
+  private static int[] steps(Units units) {
+    return units.groups().stream().mapToInt(Cut::step).toArray();
+  }
+
   private static double[] costs(LayerStack stack, Units units) {
     return stack.parameterised().stream()
         .filter(placed -> units.hasWeights(placed.layer().name()))
@@ -142,10 +168,8 @@ public final class UnitPruning implements MaskPolicy {
       this.units = Units.of(stack);
       this.masks = new UnitMasks(units, run.layout());
       this.costs = costs(stack, units);
-      this.steps = units.groups().stream().mapToInt(Cut::step).toArray();
-      BitSet all = new BitSet();
-      all.set(0, units.count());
-      this.fullCost = UnitDecision.cost(units, all, costs);
+      this.steps = steps(units);
+      this.fullCost = UnitDecision.cost(units, all(units), costs);
     }
 
     /** Of a weight. Masks cannot change the cost of other layers. */

@@ -302,19 +302,20 @@ public final class Settings {
                           ? "central"
                           : "federated"),
           Setting.of(
-              "evaluation.patience",
-              atLeast(0),
-              "0",
-              "The run finishes early when its accuracy has not improved for this many rounds; 0:"
-                  + " never"),
+                  "evaluation.patience",
+                  atLeast(0),
+                  "15, or a fifth of the rounds; 0 if you give rounds or privacy.epsilon",
+                  "The run finishes early when neither score nor loss on test data has improved for this many rounds; 0: never")
+              .otherwise(_ -> "0"),
           Setting.of(
                   "pruning.policy",
                   custom(
                       "a policy that 'coppice policies' lists",
                       (text, run) -> text,
                       String::valueOf),
-                  PRUNEFL,
+                  "prunefl; units in a private run (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
+              .otherwise(_ -> PRUNEFL)
               .alwaysShown(),
           Setting.of(
               "pruning.reconfigure-every",
@@ -344,7 +345,7 @@ public final class Settings {
           Setting.of(
                   "pruning.target-cost",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
-                  "0.2 with units",
+                  "0.2 with --pruning units; 0.25 or 0.5 where units is the default",
                   "Cost of the final network as a share of the full one's: 0.2 is five times"
                       + " cheaper")
               .otherwise(run -> run.getPruning().getPolicy().equals("units") ? "0.2" : null),

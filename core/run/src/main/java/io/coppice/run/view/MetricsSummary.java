@@ -43,6 +43,12 @@ public final class MetricsSummary {
   /** Times the loss of guessing. Accurate models with noise reach about half of that. */
   private static final double DIVERGED = 4;
 
+  /** A class is lost if its recall is below this, or has fallen by more. */
+  private static final double LOST_RECALL = 0.2;
+
+  /** Fewer test samples say nothing about a class. */
+  private static final int LEAST_OF_CLASS = 5;
+
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private final RunDefinition run;
@@ -191,8 +197,42 @@ public final class MetricsSummary {
   boolean isWorseThan(MetricsSummary other) {
     double fall = other.score() - score();
     double harmless = Math.max(HARMLESS_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
-    return fall > Math.max(NEGLIGIBLE, CHANCE * other.standardError())
+    return scoresClearlyBelow(other)
         || (!(fall < 0) && loss() - other.loss() > harmless && !run.hasDifferentialPrivacy());
+  }
+
+  /** Whether the score is lower than another on the same test data, by more than chance. */
+  public boolean scoresClearlyBelow(MetricsSummary other) {
+    return other.score() - score() > Math.max(NEGLIGIBLE, CHANCE * other.standardError());
+  }
+
+  /**
+   * The classes that this model hardly finds, or finds much less often than an earlier one.
+   *
+   * @return texts such as {@code ill (12 %)}
+   */
+  List<String> lostClasses(Optional<MetricsSummary> earlier) {
+    if (!(answers instanceof ClassMetrics now)) {
+      return List.of();
+    }
+    Optional<ClassMetrics> before =
+        earlier.flatMap(MetricsSummary::classes).filter(old -> old.samples().equals(now.samples()));
+    return IntStream.range(0, now.samples().size())
+        .filter(c -> now.samples().get(c) >= LEAST_OF_CLASS)
+        .filter(
+            c ->
+                now.recall(c).orElseThrow() < LOST_RECALL
+                    || before.filter(old -> hasLostRecall(old, now, c)).isPresent())
+        .mapToObj(c -> name(c) + " (" + recall(now.recall(c)) + ")")
+        .toList();
+  }
+
+  /** A young model may answer one class too often, so F1 must have fallen, too. */
+  private static boolean hasLostRecall(ClassMetrics before, ClassMetrics now, int label) {
+    double old = before.recall(label).orElseThrow();
+    double chance = CHANCE * Math.sqrt(variance(old, now.samples().get(label)));
+    return old - now.recall(label).orElseThrow() > Math.max(LOST_RECALL, chance)
+        && before.f1(label) - now.f1(label) > LOST_RECALL / 2;
   }
 
   public Optional<ClassMetrics> classes() {
@@ -234,7 +274,7 @@ public final class MetricsSummary {
    *
    * @param tried of how many models this is the best
    */
-  boolean isGuessing(long tried) {
+  public boolean isGuessing(long tried) {
     double errors = Math.sqrt(CHANCE * CHANCE + 2 * Math.log(Math.max(1, tried)));
     return !Double.isFinite(loss())
         || switch (answers) {

@@ -7,12 +7,11 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.model.Mask;
-import io.coppice.learning.pruning.UnitMasks;
-import io.coppice.learning.pruning.Units;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.TestRecords;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.UnitPruning;
@@ -24,8 +23,6 @@ import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -118,7 +115,7 @@ class ContinuationTest {
   void defaultsFollowWhatTheUserChanges() {
     first("training.batch=30 training.server-learning-rate=0.01 pruning.density=0.3");
     String changes = "rounds=20 training.server-optimiser=plain";
-    Mask pruned = firstUnitsOnly();
+    Mask pruned = TestRecords.firstUnits(run, 1);
     mask = pruned;
 
     assertThat(next(changes).getTraining())
@@ -160,17 +157,6 @@ class ContinuationTest {
         .hasMessageContainingAll("needs privacy.partners", "needs agents.trusted-keys");
   }
 
-  private Mask firstUnitsOnly() {
-    Units units = Units.of(run.architecture().stack());
-    BitSet active = new BitSet();
-    units
-        .groups()
-        .forEach(
-            group ->
-                Arrays.stream(group.units()).limit(group.fixed() ? 100 : 1).forEach(active::set));
-    return new UnitMasks(units, run.layout()).mask(active);
-  }
-
   private double targetCost() {
     return run.definition().getPruning().getTargetCost()
         * UnitPruning.cost(run.architecture(), Mask.full(run.layout()));
@@ -182,7 +168,7 @@ class ContinuationTest {
   @Test
   void growsTheSameOnEveryMachineAndKeepsItsCost() {
     first("pruning.policy=units data.classes=[b,c]");
-    mask = firstUnitsOnly();
+    mask = TestRecords.firstUnits(run, 1);
     double cost = UnitPruning.cost(run.architecture(), mask);
 
     TrainingRun next = next("", "a", "b");

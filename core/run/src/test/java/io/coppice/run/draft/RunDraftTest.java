@@ -78,7 +78,8 @@ class RunDraftTest {
     String given =
         example.replaceAll("(?m)^# (seed|rounds|training\\S*|evaluation.every): ", "$1: ");
     assertThat(given).contains("\nrounds: 150");
-    assertThat(SettingsText.difference(run(given), run("{}"))).isEmpty();
+    // Given rounds turn early stopping off.
+    assertThat(SettingsText.difference(run(given), run("evaluation: {patience: 0}"))).isEmpty();
   }
 
   @Test
