@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jline.terminal.TerminalBuilder;
 
@@ -26,12 +27,11 @@ public interface RunDisplay extends AutoCloseable {
   static void watch(RunView view, BooleanSupplier isEnough, PrintWriter out) {
     Duration interval = Duration.ofMillis(250);
     try (RunDisplay display = open(view, out)) {
-      long shown = System.nanoTime() - interval.toNanos();
       while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view)) {
         view.poll(interval);
-        if (view.hasReadHistory() && System.nanoTime() - shown >= interval.toNanos()) {
+        if (view.isUpToDate()) {
           display.show(view);
-          shown = System.nanoTime();
+          LockSupport.parkNanos(interval.toNanos()); // otherwise each record would cost a request
         }
       }
       display.show(view);

@@ -3,13 +3,18 @@ package io.coppice.page.web;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.audit.explain.RoundExplainer;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.page.live.LiveLog;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
+import io.coppice.run.log.Log;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.PruningSavings;
+import io.coppice.run.view.RunView;
+import io.coppice.run.view.TrainedModels;
 import io.micronaut.context.annotation.Requires;
 import io.micronaut.http.HttpResponse;
 import io.micronaut.http.annotation.Controller;
@@ -61,6 +66,25 @@ class AuditController {
     } catch (UserError e) {
       return HttpResponse.ok(
           JsonNodeFactory.instance.objectNode().put("fault", e.getMessage()).toString());
+    }
+  }
+
+  /** What pruning has saved, with the best model of a finished run. */
+  @Get("/savings")
+  HttpResponse<String> savings(String run) throws InterruptedException {
+    Log source = log.log();
+    Optional<RunDefinition> found = log.find(run);
+    if (found.isEmpty()) {
+      return HttpResponse.notFound();
+    }
+    RunView view = RunView.of(source, found.get()).settled(source);
+    synchronized (this) { // each request holds a model
+      Optional<TrainedModel> model =
+          found
+              .filter(
+                  one -> one.isComputable() && !view.isArchived() && view.lastClosedRound() >= 0)
+              .map(one -> TrainedModels.of(source, one, TrainedModels.best(source, view)));
+      return HttpResponse.ok(PruningSavings.of(view, model).json().toString());
     }
   }
 

@@ -5,6 +5,7 @@ import { repeat } from './lib/lit/directives/repeat.js';
 import { axisChoice, chosenAxis, positions } from './axis.js';
 import { choose, route } from './route.js';
 import { maskBits } from './masks.js';
+import { result } from './result.js';
 import { ruler } from './ruler.js';
 import { statisticsView } from './statistics.js';
 import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, tick, time } from './text.js';
@@ -30,6 +31,7 @@ export function runView(live, redraw) {
     <main class="run">
       ${hero(live, status, run, moment, redraw)}
       ${moment.hasBegun ? html`${curves(status, moment)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
+      ${status.state === 'finished' && status.density < 1 ? savings(result(id, 'savings', redraw)) : nothing}
       ${people(run, moment)} ${versions(status)}
       ${moment.hasBegun ? timeline(moment) : nothing}
       ${run.ledger.length > 0 ? ledger(run) : nothing}
@@ -162,8 +164,8 @@ function sentence(live, status, { hasBegun, number, pinned }) {
     return `Then ${count(status.expectedAgents, 'agent')} train ${status.network} for ${count(status.rounds, 'round')}.`;
   }
   const after = !hasBegun || number < 0 ? '' : `After round ${number} of ${status.lastRoundNumber}. `;
-  const policy =
-    !prunes(status) ? 'nothing is pruned' : `${status.policy} decides what is cut and what grows again`;
+  const policies = { none: prunes(status) ? 'it keeps its pruned size' : 'nothing is pruned', units: 'whole neurons and channels are cut' };
+  const policy = policies[status.policy] ?? `${status.policy} decides what is cut and what grows again`;
   const isMoving = live.connected && !standsStill(status, live.now());
   const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
   return `${after}${count(status.agents, 'agent')} train ${status.network}; ${policy}.${left}`;
@@ -252,6 +254,22 @@ function legend({ mask, before }) {
         `
       : nothing}
     <p>Every ring is a layer of the model, every ray a unit, and every leaf an agent that trains it.</p>
+  `;
+}
+
+function savings({ rows = [], note, fault }) {
+  if (rows.length === 0 && !fault) return nothing;
+  return html`
+    <section>
+      <h2>What pruning saved</h2>
+      <div class="wide" tabindex="0" role="region" aria-label="What pruning saved">
+        <table>
+          <thead><tr><td></td><th>this run</th><th>unpruned</th><th>ratio</th></tr></thead>
+          <tbody>${rows.map(({ name, texts }) => html`<tr><th>${name}</th>${texts.map((text) => html`<td>${text}</td>`)}</tr>`)}</tbody>
+        </table>
+      </div>
+      <p>${fault ?? note}</p>
+    </section>
   `;
 }
 

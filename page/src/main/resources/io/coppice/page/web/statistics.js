@@ -1,17 +1,13 @@
 // The distributions that a run of federated statistics has found.
 
 import { html, svg, nothing } from './lib/lit/lit-html.js';
+import { result } from './result.js';
 import { count, percent } from './text.js';
 
 const MOST_WORDS = 8;
-const RETRY = 5_000;
-
-/** The result of the current run. */
-let shown = { run: null };
 
 export function statisticsView(status, redraw) {
-  if (shown.run !== status.run && status.closedRounds === status.rounds) load(status.run, redraw);
-  const { columns, rows, rounding, fault } = shown.run === status.run ? shown : {};
+  const { columns, rows, rounding, fault } = status.closedRounds === status.rounds ? result(status.run, 'statistics', redraw) : {};
   return html`
     <main>
       <p class="eyebrow">${status.run} <span class=${`state ${status.state}`}>${status.state}</span></p>
@@ -24,19 +20,6 @@ export function statisticsView(status, redraw) {
       ${columns ? html`<p class="next"><a href=${`#/run/${status.run}/proof`}>Verify this run</a></p>` : nothing}
     </main>
   `;
-}
-
-async function load(run, redraw) {
-  const own = (shown = { run });
-  try {
-    const response = await fetch(`api/runs/${run}/statistics`);
-    if (!response.ok) throw new Error(response.statusText);
-    Object.assign(own, await response.json());
-  } catch {
-    own.fault = 'The statistics cannot be loaded; retrying.';
-    setTimeout(() => (own.run = null), RETRY);
-  }
-  redraw();
 }
 
 function figure(column, rows) {

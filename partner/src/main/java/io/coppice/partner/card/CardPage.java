@@ -5,6 +5,7 @@ import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
+import io.coppice.run.view.RunView;
 import io.coppice.schemas.Resources;
 import java.util.DoubleSummaryStatistics;
 import java.util.Locale;
@@ -75,6 +76,7 @@ final class CardPage {
         "On the run's test data",
         card.path("public"),
         "The log reports these figures; no audit covers them."
+            + (card.at("/public/choseRound").asBoolean() ? " " + RunView.CHOSEN_BY_SCORE : "")
             + (card.has("adapted") ? " They are of the common model." : "")
             + (card.at("/public/prunedSince").asBoolean()
                 ? " The model was pruned once more after this test."
@@ -83,6 +85,7 @@ final class CardPage {
       add(
           "<p class=soft>The log has only totals. For calibration and all confusions, add <code>--data</code> when you fetch the model.</p>");
     }
+    savings(card.path("pruning"));
     add("<h2>Privacy and origin</h2><dl>");
     if (card.has("secureAggregation")) {
       fact(
@@ -102,6 +105,18 @@ final class CardPage {
     fact("Verification", card.path("verification").asText());
     fact("The run", card.path("assessment").asText());
     return html + "</dl>\n";
+  }
+
+  private void savings(JsonNode savings) {
+    if (!savings.path("rows").isEmpty()) {
+      add("<h2>What pruning saved</h2><p class=soft>%s</p>", savings.path("note"));
+      add("<figure><table><tr class=soft><th><th>this run<th>unpruned<th>ratio");
+      for (JsonNode row : savings.get("rows")) {
+        add("<tr><th>%s", row.path("name"));
+        row.path("texts").forEach(text -> add("<td>%s", text));
+      }
+      add("</table></figure>");
+    }
   }
 
   private static String column(JsonNode column) {

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
@@ -19,6 +20,7 @@ import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunFinished;
@@ -32,6 +34,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.stream.Stream;
 
 /**
  * A model with its card (Mitchell et al., "Model Cards for Model Reporting", 2019). The card has
@@ -101,11 +104,15 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
                 found.evaluated(),
                 model.data().classes(),
                 json.putObject("public")
+                    .put("choseRound", view.isChosenByScore(model.round()))
                     .put("prunedSince", model.mask().density() < found.evaluated().getDensity())));
+    json.set("pruning", PruningSavings.of(view, Optional.of(model)).json());
     run.algorithm().remarks(run, model).forEach(card::warn);
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
-    if (assessment.level() == Assessment.Level.USELESS || (assessment.isWarning() && !isBest)) {
+    if (assessment.level() == Assessment.Level.USELESS
+        || assessment.level() == Assessment.Level.OVERPRUNED
+        || (assessment.isWarning() && !isBest)) {
       card.warn(assessment.text());
     } else if (verdict.isEmpty()) {
       card.warn("The run has not tested this model.");
@@ -132,6 +139,18 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
     } catch (IOException e) {
       return of(OnnxFile.read(file))
           .warn("The model came without a readable card, so its age and accuracy are unknown.");
+    }
+  }
+
+  /** Whether a file holds the same round of the same run, verified in the same way. */
+  public boolean isStoredAs(Path file) {
+    try {
+      JsonNode stored = read(file).json;
+      return json.has("seal")
+          && Stream.of("seal", "round", "verification", "adapted")
+              .allMatch(key -> stored.path(key).equals(json.path(key)));
+    } catch (DataFormatException e) {
+      return false;
     }
   }
 
@@ -215,10 +234,11 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
             model.run(),
             model.round() < 0 ? "as it began" : "after round " + model.round(),
             test().has("accuracy") || test().has("meanAbsoluteError")
-                ? ": %s on %s%s"
+                ? ": %s on %s%s%s"
                     .formatted(
                         score,
                         Figures.count(test().path("samples").asInt(), "test sample"),
+                        test().path("choseRound").asBoolean() ? " that also chose the round" : "",
                         json.has("adapted") && !test().has("unseen")
                             ? ", before it was adapted"
                             : "")

@@ -16,6 +16,7 @@ import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
@@ -190,6 +191,12 @@ public final class TrainerResult {
         continue;
       }
       try {
+        Assessment assessment = Assessment.of(view);
+        if (assessment.isWarning()) {
+          sayOnce(
+              "Warning about run %s, whose last model you get: %s"
+                  .formatted(run.id(), assessment.text()));
+        }
         take(run, view.lastClosedRound());
         return;
       } catch (Violation e) {

@@ -21,7 +21,8 @@ public final class LoggedModel {
    * Folds a run's model, and makes its card.
    *
    * @param runId the run; the newest if it is empty
-   * @param round the round after which to take the model; empty for the newest model
+   * @param round the round after which to take the model; empty for the newest model, or the best
+   *     one after early stopping
    * @throws UserError if the run or the model does not exist
    */
   public static ModelCard find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
@@ -31,7 +32,8 @@ public final class LoggedModel {
             .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
-    return ModelCard.of(find(open, run, round), open.log(), RunView.of(open.log(), run));
+    RunView view = RunView.of(open.log(), run);
+    return ModelCard.of(find(open, run, round.or(view::roundBeforeStall)), open.log(), view);
   }
 
   /** Folds the model of a run. */

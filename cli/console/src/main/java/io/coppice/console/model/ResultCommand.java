@@ -23,6 +23,7 @@ import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -137,6 +138,12 @@ public final class ResultCommand extends Subcommand {
 
   /** Has the last word. A useless model fails the command, so that no script installs it. */
   private void assess(RunView view) {
+    if (view.bestRound().filter(best -> view.isChosenByScore(best.round())).isPresent()) {
+      out.println(RunView.CHOSEN_BY_SCORE);
+    }
+    if (view.run().decisions().contains(0)) {
+      out.println("The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);
+    }
     Assessment assessment = Assessment.of(view);
     if (assessment.level() == Assessment.Level.USELESS) {
       throw UserError.failed("%s", assessment.text());

@@ -160,9 +160,12 @@ public record Demo(
     say("Watch it in a browser: %s/#/run/%s%n", federation.page(), defined.id());
     try (RunView view = new RunView(log, defined)) {
       federation.train(view, shares, data.link(), out);
-      Summary summary = Summary.of(view);
+      int round = view.roundBeforeStall().orElse(view.lastClosedRound());
+      TrainedModel model =
+          TrainedModels.of(log, defined, RunModels.after(round, log, defined).orElseThrow());
+      Summary summary = Summary.of(view, model);
       summary.print(view, out);
-      describeModel(log, defined);
+      describeModel(defined, model);
       verify(log, defined);
       ObjectNode json = summary.json(view, data.toString());
       if (!data.trainBySite().isEmpty()) {
@@ -198,8 +201,7 @@ public record Demo(
     }
   }
 
-  private void describeModel(Log log, RunDefinition run) {
-    TrainedModel model = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());
+  private void describeModel(RunDefinition run, TrainedModel model) {
     run.algorithm().remarks(run, model).forEach(out::println);
     try {
       TrainedModel compact = CompactModel.of(model);

@@ -4,14 +4,15 @@ import static io.coppice.run.user.Figures.bytes;
 import static io.coppice.run.user.Figures.clock;
 import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
-import static io.coppice.run.user.Figures.duration;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.view.MaskSize;
 import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
@@ -26,7 +27,7 @@ import java.util.Optional;
  * @param estimatedSeconds by the cost model, of all rounds
  * @param firstTraining of an agent in the first rounds
  * @param lastTraining of an agent in the last rounds
- * @param conventional what the run is compared with
+ * @param savings against the same run without pruning
  */
 record Summary(
     long bytesUp,
@@ -35,7 +36,7 @@ record Summary(
     double estimatedSeconds,
     Training firstTraining,
     Training lastTraining,
-    Conventional conventional) {
+    PruningSavings savings) {
 
   /** Rounds at the beginning and at the end whose training is compared. */
   private static final int COMPARED_ROUNDS = 10;
@@ -59,18 +60,8 @@ record Summary(
     }
   }
 
-  /**
-   * Federated averaging (FedAvg) with the same rounds and agents: full updates and aggregates in
-   * float32, and the cost model at density 1.
-   */
-  record Conventional(long bytesUp, long bytesDown, double estimatedSeconds) {}
-
-  static Summary of(RunView view) {
+  static Summary of(RunView view, TrainedModel model) {
     List<RoundProgress> rounds = view.rounds();
-    MaskSize full = MaskSize.full(view.run().layout());
-    long updates = rounds.stream().mapToLong(RoundProgress::contributors).sum();
-    long bytes = updates * Float.BYTES * full.activeParameters();
-    double seconds = rounds.size() * view.cost().roundSeconds(full.keptPerLayer());
     return new Summary(
         rounds.stream().mapToLong(RoundProgress::bytesUp).sum(),
         rounds.stream().mapToLong(RoundProgress::bytesDown).sum(),
@@ -78,7 +69,7 @@ record Summary(
         rounds.stream().mapToDouble(RoundProgress::estimatedSeconds).sum(),
         Training.of(rounds.subList(0, Math.min(COMPARED_ROUNDS, rounds.size()))),
         Training.of(rounds.subList(Math.max(0, rounds.size() - COMPARED_ROUNDS), rounds.size())),
-        new Conventional(bytes, bytes, seconds));
+        PruningSavings.of(view, Optional.of(model)));
   }
 
   /**
@@ -98,34 +89,35 @@ record Summary(
   }
 
   void print(RunView view, PrintWriter out) {
-    Optional<MetricsSummary> verdict = view.newestVerdict();
+    Optional<MetricsSummary> best =
+        view.roundBeforeStall().flatMap(_ -> view.bestRound()).flatMap(RoundProgress::verdict);
+    Optional<MetricsSummary> verdict = best.or(view::newestVerdict);
     out.printf(
         "%nAfter %s: %s.%n",
         count(view.lastClosedRound() + 1, "round"),
         verdict.map(MetricsSummary::toString).orElse("accuracy unknown"));
+    best.ifPresent(
+        found ->
+            out.printf(
+                "That is the best model, from round %d. %s%n",
+                found.round(), RunView.CHOSEN_BY_SCORE));
     verdict
         .flatMap(MetricsSummary::recall)
         .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(out::println);
     view.mask().ifPresent(mask -> print(view, mask, out));
-    if (view.run().hasExactSums()) { // FedAvg would need far more rounds
-      out.printf(
-          "All agents together sent %s and read %s, in %s.%n",
-          bytes(bytesUp), bytes(bytesDown), clock(seconds));
-      return;
+    out.printf(
+        "All agents together sent %s and read %s, in %s.%n",
+        bytes(bytesUp), bytes(bytesDown), clock(seconds));
+    if (!savings.rows().isEmpty()) {
+      out.println();
+      row(out, "What pruning saved", List.of("this run", "unpruned", "ratio"));
+      savings.rows().forEach(row -> row(out, row.name(), row.texts()));
+      out.println(savings.note());
     }
-    out.printf("%n%-28s %14s %14s %8s%n", "", "this run", "FedAvg", "ratio");
-
-    row(out, "sent by agents", bytesUp, conventional.bytesUp);
-    row(out, "read by agents", bytesDown, conventional.bytesDown);
-    row(
-        out,
-        "time by the cost model",
-        duration(estimatedSeconds),
-        duration(conventional.estimatedSeconds),
-        estimatedSeconds / conventional.estimatedSeconds);
-    out.printf("%-28s %14s%n", "time of the rounds here", clock(seconds));
-    if (!view.run().isPrivate()) { // there, agents do not say how long they train
+    // In a private run, agents do not say how long they train.
+    if (!view.run().isPrivate() && !view.run().hasExactSums()) {
+      out.println();
       training(out, "training of a round, first", firstTraining);
       training(out, "training of a round, last", lastTraining);
     }
@@ -153,12 +145,7 @@ record Summary(
         what, decimals(1000 * training.seconds(), 1) + " ms", decimals(training.density(), 3));
   }
 
-  private static void row(PrintWriter out, String what, long here, long conventional) {
-    row(out, what, bytes(here), bytes(conventional), (double) here / conventional);
-  }
-
-  private static void row(
-      PrintWriter out, String what, String here, String conventional, double ratio) {
-    out.printf("%-28s %14s %14s %8s%n", what, here, conventional, decimals(ratio, 3));
+  private static void row(PrintWriter out, String what, List<String> cells) {
+    out.printf("%-28s %14s %14s %8s%n", what, cells.get(0), cells.get(1), cells.get(2));
   }
 }

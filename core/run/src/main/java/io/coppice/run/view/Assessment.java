@@ -1,6 +1,11 @@
 package io.coppice.run.view;
 
+import static io.coppice.learning.Preconditions.unless;
+
+import io.coppice.learning.data.Notation;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
+import io.coppice.schemas.PruningPolicy;
 import java.util.List;
 import java.util.Optional;
 
@@ -25,6 +30,8 @@ public record Assessment(Level level, String text) {
     NO_GAIN,
     /** Sums were skipped. The tests, if any, show no harm. */
     SKIPPED,
+    /** The pruned model is clearly worse than a larger one was, or misses a class. */
+    OVERPRUNED,
     /** The last model is bad. The best one may still be of use. */
     WORSE,
     /** Even the best model is no better than guessing. */
@@ -58,8 +65,56 @@ public record Assessment(Level level, String text) {
     if (last.round() < run.lastClosedRound()) {
       return new Assessment(Level.UNTESTED, "The last model was not tested yet.");
     }
-    long tried = run.rounds().stream().filter(round -> round.verdict().isPresent()).count();
-    return of(run.comparableStart(), best, last, tried);
+    Assessment overall = of(run.comparableStart(), best, last, run.testedRounds().size());
+    return harmOfPruning(run, best)
+        .map(
+            harm ->
+                new Assessment(
+                    overall.isWarning() ? overall.level : Level.OVERPRUNED,
+                    (overall.text + " " + harm).strip()))
+        .orElse(overall);
+  }
+
+  private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
+    RoundProgress round = run.bestSmallRound().orElseThrow();
+    MetricsSummary small = round.verdict().orElseThrow();
+    Optional<MetricsSummary> larger = run.bestLargerVerdict();
+    if (round.mask().density() == 1 || (larger.isEmpty() && !run.addsClasses())) {
+      return Optional.empty();
+    }
+    if (larger.filter(small::scoresClearlyBelow).isPresent()) {
+      String kept =
+          best.round() == small.round()
+              ? ""
+              : " The best model is therefore the larger one %s."
+                  .formatted(
+                      best.round() < 0 ? "that the run began with" : "after round " + best.round());
+      return Optional.of(
+          "The model has not recovered from pruning"
+              + fall(larger.get(), small)
+              + kept
+              + remedy(run.run()));
+    }
+    List<String> lost = small.lostClasses(larger);
+    return unless(
+        lost.isEmpty() || small.isGuessing(1),
+        "The pruned model has a low recall for %s; pruning may be the cause.%s",
+        Figures.list(lost, 5),
+        remedy(run.run()));
+  }
+
+  private static String remedy(RunDefinition run) {
+    PruningPolicy pruning = run.definition().getPruning();
+    String setting =
+        pruning.getTargetCost() != null
+            ? "pruning.target-cost above " + Notation.plain(pruning.getTargetCost(), 2)
+            : pruning.getTargetDensity() != null
+                ? "pruning.density above " + Notation.plain(pruning.getTargetDensity(), 2)
+                : "";
+    return " Try %s--pruning none%s."
+        .formatted(
+            setting.isEmpty() ? "" : "a " + setting + ", or ",
+            setting.isEmpty() && run.continuesFrom().isPresent() ? ", without --from" : "");
   }
 
   /**
@@ -109,7 +164,7 @@ public record Assessment(Level level, String text) {
 
   /** Whether somebody should look for a cause. */
   public boolean isWarning() {
-    return level == Level.SKIPPED || level == Level.WORSE || level == Level.USELESS;
+    return level.compareTo(Level.SKIPPED) >= 0;
   }
 
   /** The text as a line for a terminal, if there is any. */

@@ -2,6 +2,7 @@ package io.coppice.run.view;
 
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.Fault;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Participant;
@@ -67,8 +68,18 @@ public final class RunView implements AutoCloseable {
 
   private static final List<Topic> TOPICS = List.of(Topic.ROUNDS, Topic.MASKS, Topic.METRICS);
 
+  /** Goes with the score of a round that {@link #isChosenByScore}. */
+  public static final String CHOSEN_BY_SCORE =
+      "The same test data chose the round, so expect a slightly lower score on new data.";
+
   /** By how much the best model may be larger than the last one. */
   private static final double LARGER = 1.1;
+
+  /** Among equals, the latest is the best. */
+  private static final Comparator<MetricsSummary> BY_SCORE =
+      Comparator.comparingDouble(MetricsSummary::score)
+          .thenComparingDouble(verdict -> -verdict.loss())
+          .thenComparingInt(MetricsSummary::round);
 
   /** The state of a run. */
   public enum Standing {
@@ -212,6 +223,11 @@ public final class RunView implements AutoCloseable {
   /** Whether all records from before the view was opened were read. */
   public boolean hasReadHistory() {
     return reader.hasReachedEnd();
+  }
+
+  /** Whether the last poll has left nothing to read. */
+  public boolean isUpToDate() {
+    return hasReadHistory() && reader.lag() == 0;
   }
 
   /**
@@ -664,7 +680,16 @@ public final class RunView implements AutoCloseable {
             start ->
                 trained.isWorseThan(start)
                     || (isSmall(mask) && !addsClasses() && start.score() > trained.score()))
+        .or(
+            () ->
+                firstVerdict()
+                    .filter(start -> mayBeCutUnasked() && trained.scoresClearlyBelow(start)))
         .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
+  }
+
+  /** A private run also prunes a model that the operator has trained elsewhere. */
+  private boolean mayBeCutUnasked() {
+    return run.isPrivate() && run.continuesFrom().isEmpty() && masks.containsKey(0);
   }
 
   /** On the model that the run began with, unless the run was to make it smaller. */
@@ -675,7 +700,7 @@ public final class RunView implements AutoCloseable {
   }
 
   /** Its first model never answers them, which older test data do not show. */
-  private boolean addsClasses() {
+  boolean addsClasses() {
     return earlier().anyMatch(other -> !other.layout().equals(run.layout()));
   }
 
@@ -689,26 +714,83 @@ public final class RunView implements AutoCloseable {
     Double cost = run.definition().getPruning().getTargetCost();
     return cost != null
         && earlier()
-            .map(other -> other.definition().getPruning().getTargetCost())
-            .anyMatch(before -> before != null && before <= LARGER * cost);
+            .map(RunDefinition::definition)
+            .anyMatch(
+                other ->
+                    other.getPruning().getTargetCost() == null
+                        ? ImportedNetwork.density(other) < 1 // it kept the mask of an earlier cut
+                        : other.getPruning().getTargetCost() <= LARGER * cost);
   }
 
   private boolean isSmall(MaskSize mask) {
-    return mask.density()
-        <= LARGER * newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
+    return isSmall(mask.density());
+  }
+
+  private boolean isSmall(double density) {
+    return density <= LARGER * newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
   }
 
   /**
-   * The round with the best accuracy, the latest of equals; empty if none was evaluated. Models
-   * from before the pruning do not count, as they are larger than what the run is for.
+   * The best of the small models, unless one from before a cut is clearly better. Empty if no round
+   * was evaluated.
    */
   public Optional<RoundProgress> bestTrainedRound() {
-    return rounds().stream()
-        .filter(round -> isSmall(round.mask()) && round.verdict().isPresent())
-        .max(
-            Comparator.<RoundProgress>comparingDouble(round -> round.verdict().get().score())
-                .thenComparingDouble(round -> -round.verdict().get().loss())
-                .thenComparingInt(RoundProgress::round));
+    Optional<RoundProgress> small = bestSmallRound();
+    return best(testedRounds().stream().filter(RunView::isAsTested))
+        .filter(
+            best ->
+                small.isPresent()
+                    && small.get().verdict().get().scoresClearlyBelow(best.verdict().get()))
+        .or(() -> small);
+  }
+
+  /** The best of the models that are about as small as the last one. */
+  Optional<RoundProgress> bestSmallRound() {
+    List<RoundProgress> small =
+        testedRounds().stream().filter(round -> isSmall(round.mask())).toList();
+    return best(small.stream().filter(RunView::isAsTested)).or(() -> best(small.stream()));
+  }
+
+  /** The best evaluation of a model that was clearly larger than the last one. */
+  Optional<MetricsSummary> bestLargerVerdict() {
+    return Stream.concat(
+            firstVerdict().filter(_ -> comparableStart().isEmpty()).stream(),
+            testedRounds().stream().flatMap(round -> round.verdict().stream()))
+        .filter(verdict -> !isSmall(verdict.evaluated().getDensity()))
+        .max(BY_SCORE);
+  }
+
+  /** The best round of a run that stopped itself, whose last model may be clearly worse. */
+  public Optional<Integer> roundBeforeStall() {
+    return earlyEnd()
+        .filter(end -> end.getIssuer().equals(EvaluationRecords.EVALUATOR) && !isArchived())
+        .flatMap(_ -> bestRound())
+        .map(RoundProgress::round);
+  }
+
+  /** Whether a round was chosen among several by its score, which is then a little too high. */
+  public boolean isChosenByScore(int round) {
+    return testedRounds().size() > 1
+        && bestRound().filter(best -> best.round() == round).isPresent();
+  }
+
+  List<RoundProgress> testedRounds() {
+    return rounds().stream().filter(round -> round.verdict().isPresent()).toList();
+  }
+
+  /** A round's model has the next mask, but is tested before that. Each lost unit matters. */
+  private static boolean isAsTested(RoundProgress round) {
+    double tested = round.verdict().orElseThrow().evaluated().getDensity();
+    return tested <= round.mask().density() * (round.mask().cost().isPresent() ? 1 : LARGER);
+  }
+
+  private static Optional<RoundProgress> best(Stream<RoundProgress> tested) {
+    return tested.max(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE));
+  }
+
+  /** The mask that a closed round was trained with. */
+  MaskSize maskIn(int round) {
+    return masks.floorEntry(round).getValue();
   }
 
   /** All closed rounds from 0, in order. */

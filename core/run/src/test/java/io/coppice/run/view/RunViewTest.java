@@ -3,6 +3,7 @@ package io.coppice.run.view;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.Growth;
 import io.coppice.learning.training.ClassMetrics;
@@ -24,6 +25,8 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.DataDefinition;
+import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LedgerEntry;
@@ -37,6 +40,7 @@ import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.SumSkipped;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -222,7 +226,11 @@ class RunViewTest {
                   Growth.withClasses(
                       earlier.run().initialParameters(), earlier.run().layout(), layout)));
     }
-    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    return play(RunDefinition.of(definition.build(), 42), earlier, evaluations);
+  }
+
+  private RunView play(RunDefinition run, RunView earlier, Evaluation... evaluations) {
+    int first = earlier == null ? 0 : -1;
     RunState state = new RunState(run);
     RunView view = new RunView(serdes, run, null, () -> List.of(earlier.run(), run));
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
@@ -230,18 +238,19 @@ class RunViewTest {
       ledger(
           view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
     }
-    MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
-    mask.setRunId(id);
-    mask.setDigest(ContentDigest.of(mask));
-    take(view, Topic.MASKS, serdes.masks, mask);
+    MaskPublished mask = publish(view, 0, Mask.full(run.layout()));
     for (int round = first; round <= run.lastRound(); round++) {
       if (round >= 0) {
         ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
         close(view, run, state, mask, round);
       }
       RoundEvaluated event =
-          EvaluationRecords.toLog(run, round, "evaluator", evaluations[round - first], 1, 0);
-      take(view, Topic.METRICS, serdes.metrics, new MetricEntry(id, event));
+          EvaluationRecords.toLog(
+              run, round, "evaluator", evaluations[round - first], mask.getDensity(), 0);
+      take(view, Topic.METRICS, serdes.metrics, new MetricEntry(run.id(), event));
+      if (run.decisions().contains(round)) {
+        mask = publish(view, round + 1, TestRecords.firstUnits(run, 10));
+      }
     }
     ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
     return view;
@@ -323,6 +332,88 @@ class RunViewTest {
     assertThat(level(right(70, 70, 30))).isEqualTo("WORSE");
   }
 
+  /** A finished run whose network of 300 and 100 neurons keeps 10 and 10 after round 1. */
+  private RunView cut(Evaluation... evaluations) {
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
+            .setRounds(evaluations.length);
+    definition.getPruning().setPolicy("units");
+    definition.getPruning().setTargetCost(0.25);
+    definition.getPruning().setDecisions(new DecisionSchedule(1, 1, 1, DecisionUpload.NOTHING));
+    definition.getEncoding().setDelta(TensorEncoding.BFLOAT16);
+    return play(RunDefinition.of(definition.build(), 42), null, evaluations);
+  }
+
+  @Test
+  void aSmallModelWinsUnlessALargerOneIsClearlyBetter() {
+    RunView close =
+        cut(right(92, 92, 0.3), right(92, 92, 0.2), right(90, 90, 0.3), right(89, 89, 0.3));
+    assertThat(close.bestRound())
+        .as("round 1 was cut after its test")
+        .map(RoundProgress::round)
+        .contains(2);
+    assertThat(Assessment.of(close).line()).isEmpty();
+    assertThat(close.isChosenByScore(2)).isTrue();
+    assertThat(close.isChosenByScore(3)).isFalse();
+
+    RunView harmed = cut(right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
+    assertThat(harmed.bestRound()).map(RoundProgress::round).contains(0);
+    assertThat(Assessment.of(harmed).line().orElseThrow())
+        .startsWith(
+            "Warning: The model has not recovered from pruning: accuracy from 0.9300 to 0.8000")
+        .contains("the larger one after round 0", "pruning.target-cost above 0.25");
+  }
+
+  @Test
+  void aClassThatLosesItsRecallIsNamed() {
+    assertThat(
+            Assessment.of(cut(right(50, 50, 0.7), right(75, 75, 0.5), right(100, 44, 0.5))).text())
+        .contains("low recall for 1 (44 %)", "pruning.target-cost");
+    assertThat(
+            Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(100, 18, 0.6))).text())
+        .as("cut before it had learned the class")
+        .contains("low recall for 1 (18 %)");
+    assertThat(
+            Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(70, 90, 0.4))).text())
+        .as("the first model gave only one answer")
+        .isEmpty();
+  }
+
+  @Test
+  void savingsDoNotCountQuantisation() {
+    RunView view = cut(right(90, 90, 0.3), right(90, 90, 0.3), right(90, 90, 0.3));
+    RunDefinition run = view.run();
+    TrainedModel model =
+        new TrainedModel(
+            "run",
+            2,
+            1,
+            run.architecture(),
+            run.loss(),
+            run.dataSpec(),
+            TestRecords.firstUnits(run, 10),
+            run.initialParameters(),
+            "",
+            List.of());
+    int all = 16 * 300 + 300 * 100 + 100 * 2;
+    int left = 16 * 10 + 10 * 10 + 10 * 2;
+    int biases = 402;
+
+    List<PruningSavings.Row> rows = PruningSavings.of(view, Optional.of(model)).rows();
+
+    // Two agents send two bytes per value.
+    assertThat(rows.get(0).pruned()).isEqualTo(4 * (2 * all + left + 3 * biases));
+    assertThat(rows.get(0).unpruned()).isEqualTo(4 * 3 * (all + biases));
+    assertThat(rows.get(2).texts()).containsExactly("280", "35,000", "0.01");
+    assertThat(rows.get(3).pruned()).isBetween(4L * left, 4_000L);
+    assertThat(rows.get(3).unpruned()).isGreaterThan(4 * all);
+    assertThat(
+            PruningSavings.of(finished("run", null, right(90, 90, 0.3)), Optional.empty()).rows())
+        .isEmpty();
+  }
+
   private void close(
       RunView view, RunDefinition run, RunState state, MaskPublished mask, int round) {
     List<Contributor> contributors =
@@ -341,6 +432,14 @@ class RunViewTest {
             ByteBuffer.allocate(0),
             ByteBuffer.allocate(0),
             0));
+  }
+
+  private MaskPublished publish(RunView view, int round, Mask active) {
+    MaskPublished mask = TestRecords.published(view.run().maskVersionIn(round), round, active);
+    mask.setRunId(view.run().id());
+    mask.setDigest(ContentDigest.of(mask));
+    take(view, Topic.MASKS, serdes.masks, mask);
+    return mask;
   }
 
   private void ledger(RunView view, RunState state, Object event) {

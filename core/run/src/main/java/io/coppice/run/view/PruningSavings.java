@@ -1,0 +1,181 @@
+package io.coppice.run.view;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.user.CoppiceVersion;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongFunction;
+
+/**
+ * What pruning has saved, against the same rounds, agents and encodings without it. So quantisation
+ * does not count as a gain. It says nothing about accuracy, which only a second run can compare.
+ *
+ * @param rows none if the run prunes nothing
+ * @param note on what was counted, in sentences
+ */
+public record PruningSavings(List<Row> rows, String note) {
+
+  /** A network that is cut early has no trained larger model to compare with. */
+  public static final String ABOUT_ACCURACY =
+      "To see what pruning has cost in accuracy, train again with --pruning none.";
+
+  /**
+   * One figure.
+   *
+   * @param texts for people: pruned, unpruned, and their ratio
+   */
+  public record Row(String name, long pruned, long unpruned, List<String> texts) {
+
+    private static Row of(String name, long pruned, long unpruned, LongFunction<String> text) {
+      String ratio = Figures.decimals((double) pruned / unpruned, 2);
+      return new Row(
+          name, pruned, unpruned, List.of(text.apply(pruned), text.apply(unpruned), ratio));
+    }
+  }
+
+  /** Bytes of all agents and keepers. */
+  private record Traffic(long up, long down) {
+
+    Traffic plus(Traffic more) {
+      return new Traffic(up + more.up, down + more.down);
+    }
+  }
+
+  /**
+   * Counts the traffic of all closed rounds.
+   *
+   * @param model one of the run's; empty if Coppice has no layers for its network
+   */
+  public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
+    List<Row> rows = new ArrayList<>();
+    if (!view.rounds().isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
+      rows.addAll(traffic(view));
+      model.ifPresent(pruned -> rows.addAll(size(pruned)));
+    }
+    boolean hasZeros =
+        model.filter(one -> !UnitPruning.isCut(one.architecture(), one.mask())).isPresent();
+    return new PruningSavings(
+        rows,
+        "Unpruned figures are calculated for the same rounds and quantisation. "
+            + (hasZeros
+                ? "Only Coppice skips single pruned weights; other runtimes multiply the zeros. "
+                : "")
+            + ABOUT_ACCURACY);
+  }
+
+  private static List<Row> traffic(RunView view) {
+    RunDefinition run = view.run();
+    Traffic pruned = new Traffic(0, 0);
+    Traffic unpruned = pruned;
+    List<RoundProgress> rounds = view.rounds();
+    for (RoundProgress round : rounds) {
+      int number = round.round();
+      long values = bytes(run.encoding(ShardKind.DELTA), values(run, number, view.maskIn(number)));
+      long importance =
+          run.uploadsIn(number)
+              ? bytes(run.encoding(ShardKind.IMPORTANCE), run.layout().size())
+              : 0;
+      // Agents report their bytes, so the rest are signatures and keys.
+      long header = Math.max(0, round.bytesUp() / round.contributors() - values - importance);
+      pruned = pruned.plus(traffic(run, round, view.maskIn(number), importance, header));
+      if (run.newMaskAfter(number)) {
+        pruned =
+            pruned.plus(
+                new Traffic(
+                    0, (long) round.contributors() * run.layout().prunableSize() / Byte.SIZE));
+      }
+      // A pretrained network needs its first round only to prune.
+      if (run.algorithm().predictsAfter(run, number)) {
+        unpruned = unpruned.plus(traffic(run, round, MaskSize.full(run.layout()), 0, header));
+      }
+    }
+    long proposal =
+        view.round(RunDefinition.INITIAL_PRUNING_ROUND).map(RoundProgress::bytesUp).orElse(0L);
+    String who = run.isPrivate() ? " by agents and keepers" : " by agents";
+    return List.of(
+        Row.of("sent" + who, pruned.up + proposal, unpruned.up, Figures::bytes),
+        Row.of(
+            "read" + who,
+            pruned.down + proposal * view.agents().size(),
+            unpruned.down,
+            Figures::bytes));
+  }
+
+  /** A keeper sends as many values as an agent, and reads what the other partners have sent. */
+  private static Traffic traffic(
+      RunDefinition run, RoundProgress round, MaskSize mask, long importance, long header) {
+    int values = values(run, round.round(), mask);
+    int keepers = run.keepers().size();
+    long vector = bytes(run.encoding(ShardKind.DELTA), values) + importance;
+    long up = round.contributors() * (vector + header) + keepers * vector;
+    long aggregate = bytes(run.aggregateEncoding(ShardKind.DELTA), values);
+    return new Traffic(up, round.contributors() * aggregate + keepers * (up - 2 * vector - header));
+  }
+
+  private static int values(RunDefinition run, int round, MaskSize mask) {
+    MaskPublished size = new MaskPublished();
+    size.setActiveParameters(mask.activeParameters());
+    return run.shape(round, size).deltaValues();
+  }
+
+  private static long bytes(TensorEncoding encoding, int values) {
+    return LogTensors.encoding(encoding).mostBytes(values);
+  }
+
+  private static List<Row> size(TrainedModel model) {
+    TrainedModel whole =
+        model.with(model.architecture(), Mask.full(model.layout()), model.parameters());
+    try {
+      TrainedModel compact = CompactModel.of(model);
+      String version = CoppiceVersion.read();
+      return List.of(
+          Row.of(
+              "multiplications per sample",
+              multiplications(compact),
+              multiplications(whole),
+              Figures::count),
+          Row.of(
+              "ONNX file",
+              OnnxFile.size(compact, version),
+              OnnxFile.size(whole, version),
+              Figures::bytes));
+    } catch (IllegalArgumentException e) {
+      return List.of(); // it has no compact form, and the export says why
+    }
+  }
+
+  /** Those with active weights, in one prediction. */
+  private static long multiplications(TrainedModel model) {
+    long sum = 0;
+    for (LayerStack.Placed placed : model.architecture().stack().parameterised()) {
+      if (placed.layer() instanceof LayerSpec.Weighted layer) {
+        ParameterTensor weights =
+            model.layout().find(layer.name(), ParameterTensor.Role.WEIGHT).orElseThrow();
+        int place = model.layout().prunable().indexOf(weights);
+        long active = place < 0 ? weights.size() : model.mask().kept(place);
+        sum += active * layer.output(placed.input()).positions();
+      }
+    }
+    return sum;
+  }
+
+  public ObjectNode json() {
+    return new ObjectMapper().valueToTree(this);
+  }
+}
