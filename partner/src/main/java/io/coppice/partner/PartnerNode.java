@@ -354,7 +354,7 @@ public final class PartnerNode implements AutoCloseable {
       }
     }
     ModelStore store = new ModelStore(home);
-    Path file = store.file(runId);
+    Path file = store.keptFile(runId);
     if (Files.notExists(file)) {
       throw UserError.failed(
           "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));

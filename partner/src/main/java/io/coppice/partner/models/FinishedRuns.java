@@ -211,7 +211,7 @@ final class FinishedRuns {
                   .formatted(String.join(", ", run.keepers()));
       taker.take(view, origin.series(), card.verified(sums + " " + origin.trust().sentence));
     } catch (Provenance.UnverifiedException e) {
-      String name = store.add(claimedSeries, card.unverified(e.getMessage()), card);
+      String name = store.add(claimedSeries, card.unverified(e.getMessage()));
       say.accept(
           "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'."
               .formatted(name, e.getMessage()));

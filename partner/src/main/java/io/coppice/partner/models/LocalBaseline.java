@@ -39,7 +39,7 @@ import java.util.function.Consumer;
  */
 public final class LocalBaseline {
 
-  private static final Duration FIRST_PAUSE = Duration.ofSeconds(2);
+  private static final Duration FIRST_PAUSE = Duration.ofMillis(500);
   private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
 
   private final PartnerHome home;
@@ -49,7 +49,7 @@ public final class LocalBaseline {
   private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
   private final FinishedRuns finished;
   private final AtomicBoolean hasRunEnded = new AtomicBoolean(true);
-  private Set<String> active = Set.of();
+  private volatile Set<String> active = Set.of();
   private Instant lastLook = Instant.now();
   private Duration pause = FIRST_PAUSE;
 
@@ -90,7 +90,7 @@ public final class LocalBaseline {
   }
 
   public void computeNext(LocalDataSource data) {
-    if (!device.isIdle()) {
+    if (!active.isEmpty() && !device.isIdle()) {
       return;
     }
     if (!due.isEmpty()) {

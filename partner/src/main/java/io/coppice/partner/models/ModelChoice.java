@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import static io.coppice.learning.Preconditions.unless;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
@@ -34,6 +36,8 @@ record ModelChoice(
   private static final int MOST_EARLIER = 12;
 
   /**
+   * Stores the common model at once, and the adapted one when it is ready.
+   *
    * @param adaptation gives the adapted model if that is better; it is not asked with doubtful
    *     labels
    */
@@ -45,33 +49,62 @@ record ModelChoice(
     doubt.ifPresent(
         why ->
             say.accept("Your data neither judge nor adapt " + common.model().run() + ": " + why));
-    ModelCard kept =
-        doubt.isPresent() ? common : adaptation.get().map(common::adapted).orElse(common);
-    if (doubt.isEmpty()) {
-      kept.testOn(own, isUnseen);
+    boolean canCompare = doubt.isEmpty();
+    if (canCompare) {
+      common.testOn(own, isUnseen);
     }
-    Optional<String> objection = old.flatMap(card -> objection(card, common, doubt.isEmpty()));
-    if (objection.isEmpty() && (doubt.isPresent() || !isUnseen)) {
+    Optional<String> objection = old.flatMap(card -> objection(card, common, canCompare));
+    if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =
           old.filter(card -> isWorseBranch(common, card))
               .map(_ -> "is clearly worse on the operator's test data");
     }
-    if (objection.isEmpty() && doubt.isEmpty()) {
-      objection = best.flatMap(name -> loss(isUnseen ? kept : common, name));
+    Optional<String> loss =
+        objection.isEmpty() && canCompare
+            ? best.flatMap(name -> loss(common, name))
+            : Optional.empty();
+    String name = store.add(series, common);
+    // Training data cannot show whether it beats an adapted model, so that one serves meanwhile.
+    boolean waits = canCompare && !isUnseen && best.filter(store::isAdapted).isPresent();
+    if (waits) {
+      say.accept(
+          "%s is the new common model. Your adapted model stays current until this one is adapted, too."
+              .formatted(store.file(name)));
+    } else {
+      settle(name, "common", objection.or(() -> loss));
     }
-    String name = store.add(series, kept, common);
+
+    Optional<String> settled = store.bestOf(series);
+    ModelCard adapted = canCompare ? adaptation.get().map(common::adapted).orElse(null) : null;
+    objection =
+        objection.or(
+            () -> unless(store.bestOf(series).equals(settled), "was ready only after your choice"));
+    if (adapted != null) {
+      adapted.testOn(own, isUnseen);
+      settle(
+          store.addAdapted(name, adapted, common),
+          "adapted",
+          objection.or(() -> isUnseen ? best.flatMap(earlier -> loss(adapted, earlier)) : loss));
+    } else if (waits) {
+      settle(name, "common", objection.or(() -> loss));
+    }
+  }
+
+  private void settle(String name, String kind, Optional<String> objection) {
+    Optional<String> best = store.bestOf(series);
     say.accept(
-        objection.isPresent()
+        objection.isPresent() && best.isPresent()
             ? "Model %s stays, because %s %s. 'coppice model use %2$s' takes it anyway."
                 .formatted(best.get(), name, objection.get())
-            : promote(name, kept.equals(common) ? "common" : "adapted"));
+            : promote(name, kind));
     store.updateSharedCopy().ifPresent(say);
   }
 
   /** Only tells of a failure: each retry would fetch, adapt and store the model once more. */
   private String promote(String name, String kind) {
     try {
-      return "%s is now the %s model of %s.".formatted(store.promote(name), kind, name);
+      return "%s is now the %s model of %s."
+          .formatted(store.promote(name), kind, name.replace(ModelStore.ADAPTED, ""));
     } catch (UserError | IOException e) {
       return "%s is stored, but is not your current model: %s"
           .formatted(store.file(name), UserError.sentence(e));

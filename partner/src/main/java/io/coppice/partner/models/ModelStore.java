@@ -30,6 +30,7 @@ public record ModelStore(PartnerHome home) {
 
   private static final String MODEL = "model.onnx";
   private static final String COMMON = "common.onnx";
+  static final String ADAPTED = ".adapted";
   private static final String SHARED = "share-path";
 
   /** Has the series of a model, and in a second line the model that was current when it came. */
@@ -143,6 +144,10 @@ public record ModelStore(PartnerHome home) {
     return Files.exists(common) ? common : file(name);
   }
 
+  boolean isAdapted(String name) {
+    return !common(name).equals(file(name));
+  }
+
   private List<String> origin(String name) {
     return home.lines("models/" + name + "/" + ORIGIN);
   }
@@ -157,25 +162,41 @@ public record ModelStore(PartnerHome home) {
   }
 
   /**
-   * Stores the model of a run and returns its name. After a restore, two runs can have the same id.
+   * Stores the common model of a run, unless it is there, and returns its name. After a restore,
+   * two runs can have the same id.
    */
-  String add(String series, ModelCard kept, ModelCard common) throws IOException {
-    String name = kept.model().run();
+  String add(String series, ModelCard common) throws IOException {
+    String name = common.model().run();
     LogKeys.checkName("Run id", name);
     for (int i = 2; !origin(name).isEmpty(); i++) {
-      name = kept.model().run() + "." + i;
+      if (common.isStoredAs(file(name))) {
+        return name; // the partner was stopped while it adapted this model
+      }
+      name = common.model().run() + "." + i;
     }
-    Path directory = home.subdirectory("models/" + name);
-    kept.write(file(name));
-    if (!kept.equals(common)) {
-      common.write(directory.resolve(COMMON));
-    }
-    WholeFile.flushAll(directory); // after a power cut, no link may point at half a model
-    home.write(
-        "models/" + name + "/" + ORIGIN,
-        "The series, and the model before.",
-        Stream.concat(Stream.of(series), bestOf(series).stream()));
+    write(name, common, Stream.concat(Stream.of(series), bestOf(series).stream()));
     return name;
+  }
+
+  /** Stores an adapted model beside the common one with this name, and returns its own name. */
+  String addAdapted(String name, ModelCard adapted, ModelCard common) throws IOException {
+    if (origin(name + ADAPTED).isEmpty()) {
+      common.write(home.subdirectory("models/" + name + ADAPTED).resolve(COMMON));
+      write(name + ADAPTED, adapted, origin(name).stream());
+    }
+    return name + ADAPTED;
+  }
+
+  /** The file of a run's adapted model if there is one, or else that of its common model. */
+  public Path keptFile(String run) {
+    return file(origin(run + ADAPTED).isEmpty() ? run : run + ADAPTED);
+  }
+
+  private void write(String name, ModelCard card, Stream<String> origin) throws IOException {
+    Path directory = home.subdirectory("models/" + name);
+    card.write(file(name));
+    WholeFile.flushAll(directory); // after a power cut, no link may point at half a model
+    home.write("models/" + name + "/" + ORIGIN, "The series, and the model before.", origin);
   }
 
   /**

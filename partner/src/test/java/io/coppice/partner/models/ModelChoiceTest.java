@@ -1,6 +1,7 @@
 package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.consent.PartnerHome;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.concurrent.CancellationException;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -117,12 +119,63 @@ class ModelChoiceTest {
   }
 
   @Test
+  void theCommonModelIsCurrentWhileItIsAdaptedAndARestartStoresItOnce() throws IOException {
+    offer(model("s1", 140));
+    ModelCard common = model("s2", 120);
+    common.json().put("seal", "abc");
+    assertThatThrownBy(
+            () ->
+                choice("s")
+                    .offer(
+                        common,
+                        () -> {
+                          throw new CancellationException();
+                        }))
+        .isInstanceOf(CancellationException.class);
+    assertThat(store().current()).isEqualTo("s2");
+
+    adapted = Optional.of(model("s2", 100).model());
+
+    assertThat(offer(common)).isEqualTo("s2.adapted");
+    assertThat(store().before("s2.adapted")).containsExactly("s1");
+    assertThat(store().keptFile("s2")).isEqualTo(store().file("s2.adapted"));
+  }
+
+  @Test
+  void anOwnerWhoGoesBackDuringTheAdaptationKeepsThatChoice() throws IOException {
+    offer(model("s1", 140));
+    choice("s")
+        .offer(
+            model("s2", 120),
+            () -> {
+              assertThatCode(() -> store().use("s1")).doesNotThrowAnyException();
+              return Optional.of(model("s2", 100).model());
+            });
+    assertThat(store().current()).isEqualTo("s1");
+  }
+
+  @Test
+  void onTestDataOnlyTheAdaptedModelMayBeatAnEarlierAdaptedOne() throws IOException {
+    adapted = Optional.of(model("s1", 100).model());
+    offer(model("s1", 150));
+    assertThat(offer(model("s2", 150))).isEqualTo("s2.adapted");
+    assertThat(told).anyMatch(line -> line.startsWith("Model s1.adapted stays, because s2 is"));
+  }
+
+  @Test
   void onTrainingDataAnAdaptedModelDoesNotStayForever() throws IOException {
     hasTestData = false;
     adapted = Optional.of(model("s1", 100).model());
     offer(model("s1", 150));
     adapted = Optional.empty();
-    assertThat(offer(model("s2", 140))).isEqualTo("s2");
+    choice("s")
+        .offer(
+            model("s2", 140),
+            () -> {
+              assertThat(store().current()).as("during the adaptation").isEqualTo("s1.adapted");
+              return adapted;
+            });
+    assertThat(store().current()).isEqualTo("s2");
     assertThat(offer(tested(model("s3", 180)))).isEqualTo("s2");
   }
 

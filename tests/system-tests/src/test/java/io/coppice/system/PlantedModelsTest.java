@@ -241,7 +241,9 @@ class PlantedModelsTest extends CoalitionStory {
 
   private static void assertCurrent(String run, Machine... partners) {
     for (Machine partner : partners) {
-      assertThat(new ModelStore(home(partner)).current()).as(partner::output).isEqualTo(run);
+      assertThat(new ModelStore(home(partner)).current())
+          .as(partner::output)
+          .isIn(run, run + ".adapted");
     }
   }
 
