@@ -17,7 +17,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -39,11 +38,11 @@ class TrainedModelTest {
     Path first = temporary.resolve("first");
     System.setProperty(
         "coppice.home", Repository.ROOT.toString()); // the digits are in the project's directory
-    String demo = run("demo", "--dir", first);
+    String demo = CommandRun.output("demo", "--dir", first);
     System.clearProperty("coppice.home");
     assertThat(demo).contains("Verified: ").containsPattern("After 50 rounds: accuracy 0.9[6-9]");
     Path onnx = temporary.resolve("trained.onnx");
-    run("model", "export", "--dir", first, "--out", onnx);
+    CommandRun.output("model", "export", "--dir", first, "--out", onnx);
 
     Path rotated = SmallMnist.write(temporary.resolve("rotated"), 3000, 500);
     rotate(rotated.resolve("train-images-idx3-ubyte"));
@@ -76,19 +75,11 @@ class TrainedModelTest {
     List<Object> call = new ArrayList<>(List.of("demo", "--data", data, "--model", model));
     call.addAll(List.of("--dir", directory, "--report", report(directory)));
     call.addAll(List.of("--agents", 5, "--rounds", ROUNDS, "--set", "evaluation.every=1"));
-    return run(call.toArray());
+    return CommandRun.output(call.toArray());
   }
 
   private static Path report(Path directory) {
     return directory.resolveSibling(directory.getFileName() + ".json");
-  }
-
-  private static String run(Object... arguments) {
-    CommandRun run =
-        CommandRun.of(Stream.of(arguments).map(Object::toString).toArray(String[]::new));
-    assertThat(run.err()).isEmpty();
-    assertThat(run.exitCode()).isZero();
-    return run.out();
   }
 
   /** Turns every image of an IDX file by 20 degrees. Each pixel becomes the nearest one's value. */

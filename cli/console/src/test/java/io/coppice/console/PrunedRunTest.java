@@ -1,0 +1,104 @@
+package io.coppice.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.page.PageServer;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.log.LogReader;
+import io.coppice.run.log.RecordSource;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Topic;
+import java.io.File;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the user of a private run gets without any option about pruning or rounds. */
+@Tag("slow")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class PrunedRunTest {
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @TempDir private Path temporary;
+
+  @Test
+  void isCutStopsEarlyAndReportsWhatTheLogAndTheFileShow() throws Exception {
+    Path data = Files.createDirectory(temporary.resolve("data"));
+    Path directory = temporary.resolve("log");
+    Path onnx = temporary.resolve("model.onnx");
+    // The surer the model gets, the higher is its loss on the wrong test labels.
+    Files.write(data.resolve("train.csv"), table(1200, 0));
+    Files.write(data.resolve("test.csv"), table(400, 100));
+
+    String demo =
+        CommandRun.output("demo", "--privacy", "--agents", 3, "--data", data, "--dir", directory);
+    CommandRun.output("model", "export", "--dir", directory, "--out", onnx);
+
+    assertThat(demo)
+        .contains("no better accuracy than 0.7500", RunView.CHOSEN_BY_SCORE, "What pruning saved");
+    assertThat(Path.of(onnx + ".card.html"))
+        .content()
+        .contains("What pruning saved", RunView.CHOSEN_BY_SCORE);
+    JsonNode savings = JSON.readTree(new File(onnx + ".card.json")).get("pruning");
+    assertThat(Files.size(onnx))
+        .isEqualTo(savings.at("/rows/3/pruned").asLong())
+        .isLessThan(savings.at("/rows/3/unpruned").asLong() / 2);
+    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
+        PageServer page = PageServer.local(Log.of(cluster.config()))) {
+      Log log = Log.of(cluster.config());
+      RunDefinition run = log.runs().getLast();
+      assertThat(savings.at("/rows/0/pruned").asLong())
+          .isCloseTo(uploadedBytes(log, run), withinPercentage(8));
+      try (InputStream shown =
+          URI.create(page.address() + "/api/runs/" + run.id() + "/savings").toURL().openStream()) {
+        assertThat(JSON.readTree(shown)).isEqualTo(savings);
+      }
+    }
+  }
+
+  /** Of agents and keepers. */
+  private static long uploadedBytes(Log log, RunDefinition run) {
+    List<LogReader.Entry> entries = new ArrayList<>();
+    try (LogReader reader = new LogReader(log.cluster())) {
+      reader.followSince(List.of(Topic.UPDATES, Topic.SUBMISSIONS), RecordSource.START);
+      Log.readToEnd(reader, entries::add);
+    }
+    return entries.stream()
+        .filter(entry -> LogKeys.isOfRun(entry.key(), run.id()))
+        .mapToLong(LogReader.Entry::bytes)
+        .sum();
+  }
+
+  /** Twelve columns that together separate two classes widely. The first labels are wrong. */
+  private static List<String> table(int rows, int wrong) {
+    Random random = new Random(rows);
+    List<String> lines = new ArrayList<>(List.of("a,b,c,d,e,f,g,h,i,j,k,l,label"));
+    for (int row = 0; row < rows; row++) {
+      int side = row % 2;
+      String label = (side == 0) == (row < wrong) ? "ill" : "well";
+      lines.add(
+          Stream.generate(() -> String.valueOf((float) random.nextGaussian(3 * side, 1)))
+              .limit(12)
+              .collect(Collectors.joining(",", "", "," + label)));
+    }
+    return lines;
+  }
+}
