@@ -348,6 +348,11 @@ class ThinLinkTest {
     append(Topic.UPDATES, name, 1, 5000);
     assertThat(read(Topic.UPDATES)).hasSize(1);
     append(Topic.UPDATES, name, 1, 500_000);
+    // A later run pushes them out of the relay's memory.
+    append(Topic.UPDATES, "later", 1, 9_000_000);
+    List<ByteBuffer> newest = append(Topic.UPDATES, "newest", 1, 100);
+    assertThat(read(log, "newest", reader -> reader.followFromStart(Topic.UPDATES)))
+        .isEqualTo(newest);
     try (Admin admin = Admin.create(kafka.cluster().kafka())) {
       var all =
           Map.of(

@@ -65,7 +65,7 @@ class RunCommandsTest {
     assertThat(start.err()).isEmpty();
     assertThat(start.exitCode()).isZero();
     assertThat(start.out())
-        .startsWith("Run " + id + " is defined.")
+        .containsPattern("^(This run is too short for PruneFL.*\\R)?Run " + id + " is defined")
         .contains("coppice run watch " + id + " --bootstrap");
     return cluster.kafka().find(Optional.of(id)).orElseThrow();
   }

@@ -52,8 +52,6 @@ public final class Continuation {
           "agents.expected",
           "privacy.keepers",
           "privacy.partners",
-          "evaluation.patience",
-          "evaluation.mode",
           "training.server-learning-rate",
           "training.server-optimiser",
           "cost",
@@ -204,7 +202,7 @@ public final class Continuation {
     if (isCut(run) && !policy.equals(UnitPruning.NAME)) {
       dropped.add(PruningDefaults.EVERY); // it means something else to other policies
     }
-    if (draft.text("rounds").isPresent()) {
+    if (draft.text("rounds").or(() -> draft.text("evaluation.mode")).isPresent()) {
       dropped.add(RunDraft.PATIENCE);
     }
     boolean hasDifferentialPrivacy =
