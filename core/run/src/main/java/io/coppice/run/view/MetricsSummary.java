@@ -217,14 +217,21 @@ public final class MetricsSummary {
     }
     Optional<ClassMetrics> before =
         earlier.flatMap(MetricsSummary::classes).filter(old -> old.samples().equals(now.samples()));
+    // Pruning is not to blame for a class that an equally well trained larger model missed, too.
+    Optional<ClassMetrics> peer =
+        before.filter(_ -> earlier.get().round() > 0 && !earlier.get().scoresClearlyBelow(this));
     return IntStream.range(0, now.samples().size())
         .filter(c -> now.samples().get(c) >= LEAST_OF_CLASS)
         .filter(
             c ->
-                now.recall(c).orElseThrow() < LOST_RECALL
+                (misses(now, c) && peer.filter(old -> misses(old, c)).isEmpty())
                     || before.filter(old -> hasLostRecall(old, now, c)).isPresent())
         .mapToObj(c -> name(c) + " (" + recall(now.recall(c)) + ")")
         .toList();
+  }
+
+  private static boolean misses(ClassMetrics classes, int label) {
+    return classes.recall(label).orElseThrow() < LOST_RECALL;
   }
 
   /** A young model may answer one class too often, so F1 must have fallen, too. */

@@ -379,6 +379,10 @@ class RunViewTest {
             Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(70, 90, 0.4))).text())
         .as("the first model gave only one answer")
         .isEmpty();
+    assertThat(
+            Assessment.of(cut(right(100, 0, 0.7), right(100, 18, 0.6), right(100, 18, 0.6))).text())
+        .as("the larger model missed the class, too")
+        .isEmpty();
   }
 
   @Test
