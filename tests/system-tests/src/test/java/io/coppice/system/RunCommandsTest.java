@@ -173,7 +173,8 @@ class RunCommandsTest {
     assertThat(watch.exitCode()).isZero();
     assertThat(watch.out())
         .contains("round 5 of 5: accuracy")
-        .endsWith("Run pruned is finished." + System.lineSeparator());
+        // Six rounds may be too few to recover from two cuts.
+        .containsPattern("Run pruned is finished\\.\\R(Warning: The pruned model .*\\R)?\\z");
     assertThat(log.events(RunStopped.class)).hasSize(1);
     assertThat(log.events(RunResumed.class)).hasSize(1);
     cluster.finish(sparse);
