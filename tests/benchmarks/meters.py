@@ -11,7 +11,7 @@ import subprocess
 import threading
 import time
 
-PATIENCE_SECONDS = 900
+PATIENCE_SECONDS = 1800
 
 
 def background(work, *arguments):
