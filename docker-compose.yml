@@ -1,5 +1,5 @@
 # A whole Coppice on one machine: broker, schema registry, aggregator, pruning service, six agents of three partners with their
-# keepers, and a private run on the shipped data.
+# keepers, and a run with secure aggregation on the shipped digits. It has no differential privacy (docs/privacy.md).
 #
 #   docker compose up -d
 #   docker compose run --rm coppice run watch        # or http://localhost:8085 in a browser

@@ -38,8 +38,8 @@ final class Clinic {
    * A program can know some answers. The others need a person, above all the comparison of keys.
    */
   private static Optional<Boolean> ask(Question question) {
-    if (question instanceof Question.OperatorWeights) {
-      return Optional.of(false);
+    if (question instanceof Question.Noise) {
+      return Optional.of(true); // the rows are about patients
     }
     return Optional.ofNullable(IO.readln(question + "\nyes or no? ")).map("yes"::equals);
   }

@@ -77,6 +77,9 @@ public final class AgentProgram extends Program {
   @Option(names = "--max-epsilon", paramLabel = "LIMIT")
   private String maxEpsilon;
 
+  @Option(names = "--any-settings")
+  private boolean allowsAnySettings;
+
   @Option(names = "--budget", paramLabel = "FILE")
   private Path budget;
 
@@ -125,6 +128,7 @@ public final class AgentProgram extends Program {
         peers(),
         privacy == Demand.any,
         Terms.Weights.VERIFIED,
+        allowsAnySettings,
         definition,
         Math.max(samples, DisclosureLimits.LEAST_SAMPLES),
         Optional.of(limit),

@@ -43,8 +43,9 @@ record BuiltInWorkload(PartnerData source) implements Workload {
   private AgentData fittingData(Log log, RunDefinition run, AgentIdentity agent)
       throws InterruptedException {
     try {
-      agent.consent().decideData(log, run, source.schemaFor(run)).enforce();
-      AgentData own = source.samplesFor(run);
+      agent.consent().decideData(log, run, source.schemaFor(run), source::hasNewPeople).enforce();
+      AgentData own =
+          source.samplesFor(run).choosing(data -> agent.consent().withinBudgets(run, data));
       // The run's classes may leave out all but a few.
       AgentData fitted =
           run.algorithm()

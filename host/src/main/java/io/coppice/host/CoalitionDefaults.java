@@ -111,8 +111,7 @@ public final class CoalitionDefaults {
       List<String> partners,
       Optional<RunDefinition> earlier,
       Consumer<String> notes) {
-    List<String> keepers =
-        draft.text(KEEPERS).map(Settings::names).orElseGet(() -> usualKeepers(partners, earlier));
+    List<String> keepers = keepers(draft, partners, earlier);
     if (keepers.containsAll(partners)) {
       return draft;
     }
@@ -139,6 +138,22 @@ public final class CoalitionDefaults {
             : "A round needs all %d partners. With privacy.epsilon, some may be away."
                 .formatted(all));
     return draft.orElse(KEEPERS, keepers.toString()).orElse(QUORUM, quorum);
+  }
+
+  /** The names of the partners that have redeemed their invitation, in ascending order. */
+  static List<String> joined(Coalition coalition) {
+    return coalition.partners().all().stream()
+        .filter(partner -> partner.agent().isPresent())
+        .map(Partner::name)
+        .toList();
+  }
+
+  static List<String> keepers(
+      RunDraft draft, List<String> partners, Optional<RunDefinition> earlier) {
+    return draft
+        .text(KEEPERS)
+        .map(Settings::names)
+        .orElseGet(() -> usualKeepers(partners, earlier));
   }
 
   /** A series keeps its keepers, because owners have agreed to them. */

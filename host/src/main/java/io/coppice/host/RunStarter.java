@@ -13,11 +13,12 @@ import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.Recipe;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.Log;
-import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
@@ -38,8 +39,11 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.IntFunction;
 
 /**
@@ -56,11 +60,18 @@ public final class RunStarter {
    *
    * @param data the operator's own samples, which give defaults and test the models
    * @param from the run to continue: its id, {@code last}, or {@code last:ID}
+   * @param people in the data of all partners, roughly
    * @param ifAbsent whether an existing run with the same id and definition is accepted
    * @param dryRun whether the definition is only checked and described
+   * @param typed the words of the command, so that an error can show it with a change
    */
   public record Options(
-      Optional<Path> data, Optional<String> from, boolean ifAbsent, boolean dryRun) {}
+      Optional<Path> data,
+      Optional<String> from,
+      Optional<Integer> people,
+      boolean ifAbsent,
+      boolean dryRun,
+      List<String> typed) {}
 
   private final ClusterOptions cluster;
   private final Sizing sizing;
@@ -73,6 +84,9 @@ public final class RunStarter {
 
   /** Settings that follow from the data. */
   private List<Choice> choices = List.of();
+
+  /** Null until the partners are known. */
+  private NoiseChoice noise;
 
   /**
    * @param sizing of topics that do not exist yet
@@ -114,7 +128,8 @@ public final class RunStarter {
 
   private Optional<RunDefinition> startFirst(RunDraft given)
       throws IOException, InterruptedException {
-    RunDraft draft = withPartners(given, Optional.empty());
+    RunDraft draft =
+        withPartners(withNoise(given, Optional.empty(), options.data()), Optional.empty());
     String id = draft.runId().orElseGet(() -> LocalDateTime.now().format(NEW_ID));
     Optional<Path> data = options.data();
     draft = data.isPresent() ? suit(draft, id, data.get()) : DataDefaults.ofModel(draft);
@@ -128,14 +143,54 @@ public final class RunStarter {
       throws IOException, InterruptedException {
     Optional<Path> data =
         options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
+    RunDraft chosen = withNoise(given, Optional.of(next.previous()), data);
     RunDraft draft =
         withPartners(
-            next.draft(given, coalition.isPresent(), data, out), Optional.of(next.previous()));
+            next.draft(chosen, coalition.isPresent(), data, out), Optional.of(next.previous()));
     Set<String> lost = lostIds();
     TrainingRun run = complete(draft, draft.runId().orElseGet(() -> next.id(lost, notes::add)));
     var weights = next.addWeights(run);
     fitAndExplain(draft, run, next.runs());
     return publish(run, weights, data);
+  }
+
+  /** Follows what the partners require. */
+  private RunDraft withNoise(RunDraft draft, Optional<RunDefinition> previous, Optional<Path> data)
+      throws IOException, InterruptedException {
+    Map<String, NoiseTerms> terms = new TreeMap<>();
+    List<String> joined = coalition.map(CoalitionDefaults::joined).orElse(List.of());
+    for (String partner : joined) {
+      coalition.get().partners().terms(partner).ifPresent(own -> terms.put(partner, own));
+    }
+    if (options.ifAbsent() && !terms.isEmpty() && cluster.open().find(draft.runId()).isPresent()) {
+      terms.replaceAll( // it is paid already
+          (_, own) -> new NoiseTerms(own.need(), own.limit(), 0, own.isPerPerson()));
+    }
+    OptionalDouble inherited =
+        previous.filter(RunDefinition::hasDifferentialPrivacy).stream()
+            .mapToDouble(run -> run.definition().getPrivacy().getEpsilon())
+            .findAny();
+    noise =
+        new NoiseChoice(
+            terms,
+            CoalitionDefaults.keepers(draft, joined, previous).size(),
+            options.typed(),
+            inherited.isPresent() ? fromFreshWeights(data) : options.typed());
+    return noise.applyTo(draft, options.people(), inherited, notes::add);
+  }
+
+  /** The typed command without {@code --from}. */
+  private List<String> fromFreshWeights(Optional<Path> data) {
+    List<String> words = new ArrayList<>(options.typed());
+    int from = words.indexOf("--from");
+    if (from >= 0) {
+      words.subList(from, from + 2).clear();
+    }
+    words.removeIf(word -> word.startsWith("--from="));
+    if (options.data().isEmpty()) {
+      words.addAll(List.of("--data", data.map(Path::toString).orElse("TEST-DATA")));
+    }
+    return words;
   }
 
   private RunDraft withPartners(RunDraft draft, Optional<RunDefinition> previous) {
@@ -166,6 +221,8 @@ public final class RunStarter {
     TrainingDefaults.explain(choices, draft, run, out);
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       tellOfNoise(RunDefinition.of(run, 0), earlier);
+    } else if (run.getPrivacy() != null) {
+      tellOfNoNoise(RunDefinition.of(run, 0));
     }
   }
 
@@ -275,10 +332,18 @@ public final class RunStarter {
 
   private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
     PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
-    double cost = GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon());
-    out.printf(
-        "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one.%n%n",
-        Figures.count((long) (GaussianAccountant.muSquared(8) / cost), "run"));
+    out.printf("%s%n%n", noise.allowance(run.definition().getPrivacy().getEpsilon()));
+  }
+
+  private void tellOfNoNoise(RunDefinition run) {
+    out.println(PrivacyGuarantee.WITHOUT_NOISE);
+    List<String> deviations = Recipe.deviations(run);
+    if (coalition.isPresent() && !deviations.isEmpty()) {
+      out.printf(
+          "Owners may be asked first, because these settings are not the defaults: %s.%n",
+          Figures.list(deviations, 10));
+    }
+    out.println();
   }
 
   /** Some clusters allow only small records. */

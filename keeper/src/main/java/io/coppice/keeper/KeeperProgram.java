@@ -69,6 +69,7 @@ public final class KeeperProgram extends Program {
             listed,
             false,
             Terms.Weights.VERIFIED,
+            false,
             consent.read(),
             DisclosureLimits.LEAST_SAMPLES,
             Optional.empty(),

@@ -14,13 +14,4 @@ public interface Approver {
 
   /** Yes, no, or empty if nobody can answer now. Without a yes, the next start asks again. */
   Optional<Boolean> approve(Question question);
-
-  /**
-   * The limit for all runs with differential privacy, as for {@link
-   * PartnerNode.Builder#maxEpsilon}. It is asked for when the first such run appears; empty if
-   * nobody can answer now.
-   */
-  default Optional<String> maxEpsilon() {
-    return Optional.empty();
-  }
 }

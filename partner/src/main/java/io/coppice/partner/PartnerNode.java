@@ -24,11 +24,13 @@ import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
 import io.coppice.partner.trainer.TrainerWorkload;
 import io.coppice.run.AgentData;
+import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
@@ -102,6 +104,9 @@ public final class PartnerNode implements AutoCloseable {
   /** Why the relay no longer takes this partner; null while it does. */
   private volatile @Nullable RelayException dismissal;
 
+  /** What the relay knows about this partner's terms for noise. */
+  private volatile String toldTerms = "";
+
   /** Prepares a {@link PartnerNode}. Not thread-safe. */
   public static final class Builder {
 
@@ -112,6 +117,8 @@ public final class PartnerNode implements AutoCloseable {
     private boolean allowsOpenRuns;
     private Optional<String> proxy = Optional.empty();
     private Optional<String> maxEpsilon = Optional.empty();
+    private Optional<Boolean> requiresNoise = Optional.empty();
+    private Optional<Boolean> trustsOperator = Optional.empty();
     private Approver approver = Approver.NOBODY;
     private Consumer<PartnerEvent> listener =
         event -> LoggerFactory.getLogger(PartnerNode.class).info(event.text());
@@ -171,14 +178,38 @@ public final class PartnerNode implements AutoCloseable {
      * Limits what all runs with differential privacy together reveal about one person. It is
      * remembered.
      *
-     * @param limit such as {@code 8} or {@code none}; {@code 8 always} also refuses runs without
-     *     noise
+     * @param limit such as {@code 8}. {@code 8 always} also {@linkplain #requireNoise requires
+     *     noise}, and {@code none} makes it optional
      * @throws IllegalArgumentException for any other text
      */
     public Builder maxEpsilon(String limit) {
       Budget.Limit.parse(limit);
       maxEpsilon = Optional.of(limit);
       return this;
+    }
+
+    /**
+     * Whether runs need differential privacy. It is remembered. Default: the owner of a table is
+     * asked; other data need none.
+     */
+    public Builder requireNoise(boolean isRequired) {
+      requiresNoise = Optional.of(isRequired);
+      return this;
+    }
+
+    /**
+     * Whether the operator may choose weights and settings without a question. Without noise,
+     * crafted ones can make a sum show whole rows. It is remembered. Default: no.
+     */
+    public Builder trustOperator(boolean isTrusted) {
+      trustsOperator = Optional.of(isTrusted);
+      return this;
+    }
+
+    private void rememberAnswers() {
+      maxEpsilon.ifPresent(home::rememberLimit);
+      requiresNoise.ifPresent(home::rememberNoise);
+      trustsOperator.ifPresent(home::rememberTrust);
     }
 
     /**
@@ -202,10 +233,11 @@ public final class PartnerNode implements AutoCloseable {
      */
     public boolean answerQuestions() throws InterruptedException {
       if (home.hasConsented() && home.isInUse()) {
-        maxEpsilon.ifPresent(home::rememberLimit);
+        rememberAnswers();
         Log log = Log.of(home.member(invitation, proxy).cluster());
         Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
-        return new Questions(home, log, approver, say).askAbout(log.runs());
+        boolean wasOpen = Questions.askNoise(home, approver, say);
+        return new Questions(home, log, approver, say).askAbout(log.runs()) || wasOpen;
       }
       try (PartnerNode node = open()) {
         return node.questions.askAbout(node.log.runs());
@@ -252,18 +284,24 @@ public final class PartnerNode implements AutoCloseable {
     this.lock = lock;
     home = given.home;
     listener = given.listener;
-    given.maxEpsilon.ifPresent(home::rememberLimit);
+    given.rememberAnswers();
     trainer = given.trainer.map(own -> new TrainerWorkload(own, home, this::say));
     device = trainer.isPresent() ? new SharedDevice(1) : deviceForKernels();
     Optional<LocalDataSource> data =
         trainer.isPresent() ? Optional.empty() : Optional.of(readData(given));
+    if (data.filter(own -> !own.newest().features().isEmpty()).isPresent()) {
+      home.openNoiseQuestion();
+    }
+    Questions.askNoise(home, given.approver, this::mention);
+    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
 
     Invitation invitation = given.invitation;
     Membership member = home.member(invitation, given.proxy);
     connection = () -> home.connect(invitation, member);
     log = connect();
+    tellTerms(Set.of(), data);
     questions = new Questions(home, log, given.approver, this::mention);
-    questions.askFirst(given.allowsOpenRuns);
+    questions.askFirst(given.allowsOpenRuns, trainer.isPresent());
     if (trainer.isPresent() && !home.trustsOperatorWeights()) {
       throw UserError.failed(
           "Your own network needs the operator's initial weights. To be asked again, delete %s.",
@@ -273,7 +311,6 @@ public final class PartnerNode implements AutoCloseable {
     files = data.map(OwnFiles::new);
     Workload workload = files.map(Workload::of).orElseGet(trainer::orElseThrow);
 
-    consent = new ConsentPolicy(home, given.allowsOpenRuns, this::say);
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
         new KeeperService(
@@ -325,12 +362,30 @@ public final class PartnerNode implements AutoCloseable {
     RelayTransport.of(log.cluster()).onLinkNote(this::mention);
     chores.every(LOOK, new Watch());
     chores.every(Duration.ofSeconds(2), new Asking());
+    chores.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
     chores.every(Duration.ofHours(1), this::renewVoucher);
     files.ifPresent(OwnFiles::watch);
     detector = new RollbackDetector(consent, log, this::say, this::startOver);
   }
 
+  /** Lets {@code run start} choose an epsilon that this partner accepts. */
+  private void tellTerms(Set<String> openRuns, Optional<LocalDataSource> data) {
+    boolean isPerPerson = data.filter(own -> own.schema().hasIdentifier()).isPresent();
+    try {
+      NoiseTerms terms = consent.noiseTerms(openRuns, isPerPerson);
+      if (!terms.text().equals(toldTerms)) {
+        toldTerms = terms.text();
+        RelayTransport.of(log.cluster()).tell(terms);
+      }
+    } catch (RelayException e) {
+      toldTerms = e.status() == 404 ? toldTerms : ""; // an older relay will never take them
+    } catch (RefusedException e) {
+      // The budget's file is damaged. The agent says so when a run needs it.
+    }
+  }
+
   private void startOver() {
+    toldTerms = ""; // a restored relay has older ones
     keeper.startOver();
     agent.startOver();
     isCompared = true;
@@ -459,6 +514,11 @@ public final class PartnerNode implements AutoCloseable {
         onNewData(List.of(run.id()));
       }
       return Optional.of(data.schema());
+    }
+
+    @Override
+    public boolean hasNewPeople() {
+      return data.hasNewPeople();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.consent.RunConsent;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -25,8 +26,41 @@ public sealed interface Question {
   /** On the first day: does the owner take part in the private runs of these partners? */
   record Participation(List<String> partners) implements Question {}
 
-  /** On the first day: may the operator bring weights? Crafted ones can make a sum show samples. */
+  /**
+   * For the owner of a table, on the first day: do runs need differential privacy? Yes is the safe
+   * answer. After a no, readers of the log may rebuild rows.
+   */
+  record Noise() implements Question {}
+
+  /**
+   * For the owner of a trainer, on the first day: may the operator bring the initial weights, and
+   * choose the settings? Without noise, crafted ones can make a sum show samples.
+   */
   record OperatorWeights() implements Question {}
+
+  /**
+   * Does the owner take part in this run, which has no noise?
+   *
+   * @param isStatistics whether a yes also covers one training with the default settings
+   * @param concerns why it needs a yes
+   * @param settings those that differ from the defaults, such as {@code training.batch 5000}
+   * @param preprocessing present if a yes also covers a new one
+   */
+  record Recipe(
+      String run,
+      boolean isStatistics,
+      List<RunConsent.Concern> concerns,
+      List<String> settings,
+      Optional<Preprocessing> preprocessing)
+      implements Question {}
+
+  /**
+   * Does the owner raise its limit for epsilon, so that a run with noise fits into the budget?
+   *
+   * @param limit for all runs together; 0 if the owner has allowed none so far
+   * @param needed the new limit
+   */
+  record Limit(String run, double limit, double needed) implements Question {}
 
   /**
    * Does the owner train with exactly these partners?

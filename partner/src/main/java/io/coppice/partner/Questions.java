@@ -1,6 +1,8 @@
 package io.coppice.partner;
 
+import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.ConsentState;
 import io.coppice.consent.Decision.Ask;
 import io.coppice.consent.Decision.Subject;
 import io.coppice.consent.PartnerHome;
@@ -12,13 +14,13 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.KeyWords;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -38,6 +40,9 @@ final class Questions {
 
   private static final String KEPT =
       "The question is kept: run 'coppice join' in a terminal. Other runs continue.";
+  private static final String NOISE_KEPT =
+      "You have not said whether runs need differential privacy, so they do. To answer, run"
+          + " 'coppice join' in a terminal, or add --noise required or --noise optional.";
   private static final String DECLINED =
       "You stay out of these runs. To be asked again, run 'coppice join' once more.";
 
@@ -61,8 +66,24 @@ final class Questions {
     this.say = say;
   }
 
+  /**
+   * Asks the owner of a table once whether runs need differential privacy. It needs no connection,
+   * so a new partner has answered before the operator can start a run with it.
+   *
+   * @return whether there was a question
+   */
+  static boolean askNoise(PartnerHome home, Approver approver, Consumer<String> say) {
+    if (home.noise() != NoiseTerms.Need.UNANSWERED) {
+      return false;
+    }
+    approver
+        .approve(new Question.Noise())
+        .ifPresentOrElse(home::rememberNoise, () -> say.accept(NOISE_KEPT));
+    return true;
+  }
+
   /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
-  void askFirst(boolean allowsOpenRuns) throws InterruptedException {
+  void askFirst(boolean allowsOpenRuns, boolean hasTrainer) throws InterruptedException {
     if (!home.hasConsented()) {
       Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : Settings.LEAST_PARTNERS);
       Set<Partner> former = former(partners);
@@ -76,8 +97,8 @@ final class Questions {
       agree(partners, former);
       home.remember(PartnerHome.CONSENT, true);
     }
-    if (home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
-      home.remember(PartnerHome.ANY_NETWORK, isYes(new Question.OperatorWeights()));
+    if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
+      home.rememberTrust(isYes(new Question.OperatorWeights()));
     }
   }
 
@@ -142,7 +163,7 @@ final class Questions {
         case PARTNERS -> askPartners(ask.partners());
         case KEEPERS -> askKeepers(run, ask.partners());
         case PREPROCESSING -> askPreprocessing(run);
-        case EPSILON -> askLimit();
+        case RUN -> askRun(run);
       }
     }
   }
@@ -191,17 +212,51 @@ final class Questions {
   }
 
   private void askPreprocessing(RunDefinition run) {
-    Path file = home.file(PreprocessingConsent.file(run));
+    Question.Preprocessing question = preprocessing(run);
     askOnce(
-        List.of(Subject.PREPROCESSING, file),
-        new Question.Preprocessing(run.id(), consent.state().preprocessing().changes(run), file),
+        List.of(Subject.PREPROCESSING, question.file()),
+        question,
         yes -> consent.remember(run, yes));
   }
 
-  private void askLimit() {
-    if (asked.add(List.of(Subject.EPSILON))) {
-      approver.maxEpsilon().ifPresentOrElse(home::rememberLimit, () -> say.accept(KEPT));
+  private Question.Preprocessing preprocessing(RunDefinition run) {
+    return new Question.Preprocessing(
+        run.id(),
+        consent.state().preprocessing().changes(run),
+        home.file(PreprocessingConsent.file(run)));
+  }
+
+  private void askRun(RunDefinition run) {
+    ConsentState state = consent.state();
+    List<?> subject = List.of(Subject.RUN, run.digest());
+    List<String> details = state.runs().details(run);
+    if (!run.hasDifferentialPrivacy()) {
+      askOnce(
+          subject,
+          new Question.Recipe(
+              run.id(),
+              run.countsRawValues(),
+              state.runs().concerns(run, state.terms()),
+              details,
+              Optional.of(preprocessing(run)).filter(_ -> state.preprocessing().needsYes(run))),
+          yes -> consent.rememberRun(run, yes));
+      return;
     }
+    double needed = Double.parseDouble(details.getFirst());
+    askOnce(
+        List.of(subject, needed),
+        new Question.Limit(run.id(), limit(), needed),
+        yes -> {
+          if (!yes) {
+            consent.rememberRun(run, false);
+          } else if (limit() < needed) { // unless another terminal has allowed more
+            home.rememberLimit(details.getFirst());
+          }
+        });
+  }
+
+  private double limit() {
+    return home.limit().map(Budget.Limit::epsilon).orElse(0.0);
   }
 
   private void askOnce(List<?> subject, Question question, Consumer<Boolean> store) {

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
@@ -53,6 +54,9 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
 
   /** End of the files with the runs that a partner misses. */
   private static final String LOST = ".lost";
+
+  /** End of the files with a partner's {@link NoiseTerms}. */
+  private static final String NOISE = ".noise";
 
   private static final String AFTER_RESTORE =
       " If the operator has restored a backup, it must invite you again; keep your directory.";
@@ -112,6 +116,21 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
   private List<String> lost(String name) throws IOException {
     Path file = directory.resolve(name + LOST);
     return Files.exists(file) ? Files.readAllLines(file) : List.of();
+  }
+
+  synchronized void noteTerms(String name, String text) throws IOException {
+    NoiseTerms terms =
+        NoiseTerms.parse(text).orElseThrow(() -> Refusal.of(422, "These are no terms for noise."));
+    if (!terms(name).equals(Optional.of(terms))) {
+      WholeFile.write(
+          directory.resolve(name + NOISE), file -> Files.writeString(file, terms.text()));
+    }
+  }
+
+  /** What a partner has said last about noise; empty if its version says nothing. */
+  public Optional<NoiseTerms> terms(String name) throws IOException {
+    Path file = directory.resolve(name + NOISE);
+    return Files.exists(file) ? NoiseTerms.parse(Files.readString(file)) : Optional.empty();
   }
 
   /** Who may log in with this name. */

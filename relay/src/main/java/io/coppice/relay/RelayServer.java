@@ -58,6 +58,7 @@ import org.slf4j.LoggerFactory;
  *  POST /v1/partners                                redeems an invitation
  *  GET  /v1/partners                                all partners, with the lines of their agents
  *  PUT  /v1/lost                                    runs of which the partner has seen more
+ *  PUT  /v1/noise                                   what the partner asks of runs: NoiseTerms
  *  GET  /v1/log                                     topics with their numbers of partitions
  *  GET  /v1/news/{seen}                             another word, when log or partners change
  *  GET  /v1/schemas/{id}                            a schema
@@ -262,6 +263,10 @@ public final class RelayServer implements Service {
       case "GET partners" -> bytes(partnerLines());
       case "PUT lost" -> {
         partners.noteLost(partner.name(), request.text(Request.LONGEST_TEXT));
+        yield bytes("Noted.");
+      }
+      case "PUT noise" -> {
+        partners.noteTerms(partner.name(), request.text(Request.LONGEST_TEXT));
         yield bytes("Noted.");
       }
       case "GET news" -> bytes(news.await(request.word(0)));

@@ -39,6 +39,18 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--proxy", paramLabel = "URL")
   private String proxy;
 
+  /** Whether runs need differential privacy. */
+  private enum Noise {
+    required,
+    optional
+  }
+
+  @Option(names = "--noise", paramLabel = "required|optional")
+  private Noise noise;
+
+  @Option(names = "--trust-operator", negatable = true)
+  private Boolean trustsOperator;
+
   @Option(names = "--max-epsilon", paramLabel = "LIMIT")
   private String maxEpsilon;
 
@@ -109,6 +121,8 @@ final class JoinCommand extends Subcommand {
   private PartnerNode.Builder configure(PartnerNode.Builder partner) {
     Optional.ofNullable(dataPath).ifPresent(partner::data);
     Optional.ofNullable(proxy).ifPresent(partner::proxy);
+    Optional.ofNullable(noise).map(Noise.required::equals).ifPresent(partner::requireNoise);
+    Optional.ofNullable(trustsOperator).ifPresent(partner::trustOperator);
     if (maxEpsilon != null) {
       UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
     }

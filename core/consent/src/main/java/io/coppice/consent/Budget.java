@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -31,6 +32,12 @@ public record Budget(Map<Key, Rounds> lines) {
 
   private static final String RESERVED = "reserved";
 
+  /** Marks a run that counts only for the people whom {@link PersonBudgets} admits. */
+  private static final String PER_PERSON = "per-person";
+
+  /** Sums of floating-point numbers may exceed a limit that they exactly reach. */
+  private static final double TOLERANCE = 1 + 1e-9;
+
   /**
    * What an owner allows.
    *
@@ -40,6 +47,13 @@ public record Budget(Map<Key, Rounds> lines) {
   public record Limit(double epsilon, boolean always) {
 
     public static final Limit NONE = new Limit(Double.POSITIVE_INFINITY, false);
+
+    /** What an owner allows who has not given a number. */
+    public static final int USUAL = 8;
+
+    double muSquared() {
+      return isFinite() ? GaussianAccountant.muSquared(epsilon * TOLERANCE) : epsilon;
+    }
 
     public boolean isFinite() {
       return Double.isFinite(epsilon);
@@ -59,7 +73,7 @@ public record Budget(Map<Key, Rounds> lines) {
       return new Limit(
           number.equals("none")
               ? Double.POSITIVE_INFINITY
-              : number.isEmpty() ? 8 : Double.parseDouble(number),
+              : number.isEmpty() ? USUAL : Double.parseDouble(number),
           text.contains("always"));
     }
   }
@@ -73,6 +87,10 @@ public record Budget(Map<Key, Rounds> lines) {
     boolean isReserved() {
       return keepers.equals(RESERVED);
     }
+
+    boolean isSpent() {
+      return !isReserved() && !keepers.equals(PER_PERSON);
+    }
   }
 
   record Rounds(double muSquared, long count) {}
@@ -81,10 +99,13 @@ public record Budget(Map<Key, Rounds> lines) {
    * Reserves a whole run, so that it cannot get stuck half-way.
    *
    * @param ended ids of runs that give back the rounds that they have not used
+   * @param isPerPerson whether people have lasting identifiers. A run that has begun stays as it is
    */
-  Budget reserve(RunDefinition run, Set<String> ended) {
-    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
-    changed.keySet().removeIf(key -> key.isReserved() && ended.contains(key.run));
+  Budget reserve(RunDefinition run, Set<String> ended, boolean isPerPerson) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(releasing(ended::contains).lines);
+    if (isPerPerson && !hasSpent(run)) {
+      changed.put(new Key(run, PER_PERSON), new Rounds(0, 0));
+    }
     changed.putIfAbsent(
         new Key(run, RESERVED),
         new Rounds(GaussianAccountant.muSquaredPerRound(run), run.lastRound() + 1));
@@ -106,24 +127,73 @@ public record Budget(Map<Key, Rounds> lines) {
 
   boolean hasSpent(RunDefinition run) {
     String digest = run.digest();
-    return lines.keySet().stream()
-        .anyMatch(key -> !key.isReserved() && key.definition.equals(digest));
+    return lines.keySet().stream().anyMatch(key -> key.isSpent() && key.definition.equals(digest));
+  }
+
+  boolean isPerPerson(RunDefinition run) {
+    return lines.containsKey(new Key(run, PER_PERSON));
+  }
+
+  /** What the runs with some definitions have spent and reserved, by their digests. */
+  double muSquared(Predicate<String> definitions) {
+    return lines.entrySet().stream()
+        .filter(line -> definitions.test(line.getKey().definition))
+        .mapToDouble(line -> line.getValue().muSquared * line.getValue().count)
+        .sum();
+  }
+
+  /**
+   * What counts against the limit of every person.
+   *
+   * @param isPerPerson whether new people are known to be new
+   */
+  double common(boolean isPerPerson) {
+    return muSquared(
+        definition ->
+            !isPerPerson
+                || lines.keySet().stream()
+                    .noneMatch(
+                        key ->
+                            key.definition.equals(definition) && key.keepers.equals(PER_PERSON)));
+  }
+
+  /** Whether a run has become no dearer since an earlier state. */
+  boolean isWithin(Budget before, RunDefinition run) {
+    Predicate<String> own = run.digest()::equals;
+    return muSquared(own) <= before.muSquared(own) * TOLERANCE;
+  }
+
+  /** The same budget without the unused rounds of runs that have ended. */
+  Budget releasing(Predicate<String> hasEnded) {
+    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.keySet().removeIf(key -> key.isReserved() && hasEnded.test(key.run));
+    return new Budget(changed);
   }
 
   Stream<String> reservedRuns() {
     return lines.keySet().stream().filter(Key::isReserved).map(Key::run);
   }
 
-  /** Why a limit does not allow this budget, which includes a run; empty if it does. */
-  Optional<String> excess(RunDefinition run, Limit limit) {
-    double all =
-        lines.values().stream().mapToDouble(rounds -> rounds.muSquared * rounds.count).sum();
-    if (GaussianAccountant.epsilon(all, GaussianAccountant.DELTA) <= limit.epsilon * (1 + 1e-9)) {
+  /** The least that a person in a reserved run spends on all runs together. */
+  double needed(RunDefinition run) {
+    return isPerPerson(run) ? common(true) + muSquared(run.digest()::equals) : common(false);
+  }
+
+  /**
+   * Why a limit does not allow a run; empty if it does.
+   *
+   * @param all the square of mu of that run and the others together
+   */
+  Optional<String> excess(RunDefinition run, double all, Limit limit) {
+    if (all <= limit.muSquared()) {
       return Optional.empty();
     }
-    Key own = new Key(run, RESERVED);
     List<String> others =
-        lines.keySet().stream().filter(key -> !key.equals(own)).map(Key::run).distinct().toList();
+        lines.keySet().stream()
+            .filter(key -> key.isSpent() || !key.definition.equals(run.digest()))
+            .map(Key::run)
+            .distinct()
+            .toList();
     String together =
         ". Together with "
             + Figures.list(others, 5)

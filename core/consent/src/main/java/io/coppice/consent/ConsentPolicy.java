@@ -3,22 +3,30 @@ package io.coppice.consent;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
+import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import java.nio.file.Path;
+import java.time.LocalDate;
+import java.time.ZoneId;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -101,7 +109,7 @@ public final class ConsentPolicy {
    */
   public Object answers() {
     ConsentState now = state();
-    return List.of(now.terms(), now.sets(), now.preprocessing().answered());
+    return List.of(now.terms(), now.sets(), now.preprocessing().answered(), now.runs().answered());
   }
 
   /**
@@ -134,13 +142,22 @@ public final class ConsentPolicy {
     return decide(run, start(log, run));
   }
 
-  /** Decides whether an agent joins with data of this schema, and reserves the run's budget. */
-  public Decision decideData(Log log, RunDefinition run, Optional<ExpectedSchema> schema)
+  /**
+   * Decides whether an agent joins with data of this schema, and reserves the run's budget.
+   *
+   * @param hasNewPeople see {@link PartnerData#hasNewPeople}; called only if it matters
+   */
+  public Decision decideData(
+      Log log, RunDefinition run, Optional<ExpectedSchema> schema, BooleanSupplier hasNewPeople)
       throws InterruptedException {
     ConsentState before = state();
     Optional<RunDefinition> statistics = statistics(log, run, before);
     Set<String> ended = run.hasDifferentialPrivacy() ? endedRuns(log) : Set.of();
-    Decision decision = decide(run, new RunFacts.Data(start(log, run), schema, statistics, ended));
+    boolean areNew =
+        RunConsent.Kind.of(run) == RunConsent.Kind.CONTINUED && hasNewPeople.getAsBoolean();
+    LocalDate today = LocalDate.now(ZoneId.systemDefault());
+    Decision decision =
+        decide(run, new RunFacts.Data(start(log, run), schema, statistics, ended, areNew, today));
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       Path file = store.home().orElseThrow().file(PreprocessingConsent.file(run));
@@ -149,6 +166,65 @@ public final class ConsentPolicy {
           .forEach(say);
     }
     return decision;
+  }
+
+  /**
+   * Charges a run to the people who can afford it, if the budget counts per person. Call it after
+   * {@link #decideData}. The others' samples lose their label, so they add nothing to any sum. They
+   * are still computed, because the agent's speed would otherwise tell how many there are.
+   *
+   * @throws RefusedException if the budget's files are unusable
+   */
+  public Dataset withinBudgets(RunDefinition run, Dataset data) {
+    if (!run.hasDifferentialPrivacy() || !store.budget().isPerPerson(run)) {
+      return data;
+    }
+    int[] named = IntStream.range(0, data.size()).filter(data::isNamed).toArray();
+    Set<Long> present = IntStream.of(named).mapToObj(data::person).collect(Collectors.toSet());
+    Set<Long> admitted =
+        data.grouping().identifier().map(column -> admit(run, column, present)).orElse(Set.of());
+    say.accept(
+        "Run %s uses %,d of your %,d people%s. The operator does not learn that."
+            .formatted(
+                run.id(),
+                admitted.size(),
+                present.size(),
+                admitted.size() < present.size() ? "; the others have spent their budget" : ""));
+    if (named.length < data.size()) {
+      say.accept(
+          "Run %s leaves out %s without an identifier, because nobody knows what they have spent."
+              .formatted(run.id(), Figures.count(data.size() - named.length, "sample")));
+    }
+    return data.unlabelling(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
+  }
+
+  private Set<Long> admit(RunDefinition run, String identifier, Set<Long> present) {
+    Function<PersonBudgets, Set<Long>> charge =
+        people -> {
+          if (people.areAllNew(present)) {
+            say.accept(
+                "Warning: no %s in your data was in an earlier run. If the same people have new identifiers, their budgets start again; then stop, and remove 'identifier' from data.yaml."
+                    .formatted(identifier));
+          }
+          return people.admit(run, present, store.budget(), state().terms().limit().orElseThrow());
+        };
+    return store.exclusively(() -> store.changePeople(identifier, charge));
+  }
+
+  /**
+   * What the operator needs to choose an epsilon. The owner must be one who answers questions.
+   *
+   * @param open ids of the runs that still need the budget that they have reserved
+   * @param isPerPerson whether the data have lasting identifiers
+   * @throws RefusedException if the budget's file is unusable
+   */
+  public NoiseTerms noiseTerms(Set<String> open, boolean isPerPerson) {
+    PartnerHome home = home().orElseThrow();
+    return new NoiseTerms(
+        home.noise(),
+        home.limit().map(Budget.Limit::epsilon).orElse((double) Budget.Limit.USUAL),
+        store.budget().releasing(id -> !open.contains(id)).common(isPerPerson),
+        isPerPerson);
   }
 
   /** Whether the owner has agreed to a run's partners, keepers, preprocessing and epsilon. */
@@ -165,6 +241,17 @@ public final class ConsentPolicy {
   /** Stores the answer about a run's preprocessing. */
   public void remember(RunDefinition run, boolean agrees) {
     change(state -> state.with(state.preprocessing().withAnswer(run, agrees)));
+  }
+
+  /** Stores the answer about a run without noise. A yes also covers its preprocessing. */
+  public void rememberRun(RunDefinition run, boolean agrees) {
+    change(
+        state -> {
+          ConsentState answered = state.with(state.runs().withAnswer(run, agrees));
+          return agrees && state.preprocessing().isKnown(run)
+              ? answered.with(state.preprocessing().withAnswer(run, true))
+              : answered;
+        });
   }
 
   /** Retires the keys that the relay no longer lists. */

@@ -8,15 +8,18 @@ import io.coppice.consent.Decision.Subject;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Recipe;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Rules;
 import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.UnaryOperator;
 
 /**
  * Decides whether a partner takes part in a run. It reads no terminal, file, log or clock; {@link
@@ -51,19 +54,16 @@ public final class ConsentRules {
 
   private Optional<Decision> check(RunFacts facts) {
     return switch (facts) {
-      case RunFacts.Review _ -> coalition().or(this::answeredPreprocessing).or(this::answeredLimit);
+      case RunFacts.Review _ -> coalition().or(this::answeredRun).or(this::answeredPreprocessing);
       case RunFacts.Start start -> coalition().or(this::namedDefinition).or(() -> recipe(start));
       case RunFacts.Data data ->
           check(data.start())
-              .or(this::requiredNoise)
-              .or(this::namedCounts)
-              .or(() -> data.schema().flatMap(schema -> preprocessing(schema, data.statistics())))
-              .or(() -> charge(budget -> budget.reserve(run, data.endedRuns())));
+              .or(() -> isAsked() ? askedUse(data) : fixedUse(data))
+              .or(() -> reserve(data));
       case RunFacts.Cohort(int people) ->
           enough(
               AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
-      case RunFacts.Update(int round, var keepers) ->
-          unkept().or(() -> charge(budget -> budget.spend(run, keepers, round)));
+      case RunFacts.Update(int round, var keepers) -> unkept().or(() -> spend(round, keepers));
       case RunFacts.Resume(boolean hasSeenEnd) -> memory().or(() -> rollback(hasSeenEnd));
       case RunFacts.Sum(var partners) -> memory().or(() -> sum(partners));
     };
@@ -82,12 +82,14 @@ public final class ConsentRules {
     return rules
             .partners()
             .or(rules::keepers)
-            .or(rules::requiredNoise)
+            .or(rules::answeredRun)
             .or(rules::answeredPreprocessing)
             .isEmpty()
+        && (state.runs().allows(run) || rules.requiredNoise().isEmpty())
         && (!runsPreprocess || state.preprocessing().allows(run))
-        && (state.budget().hasSpent(run)
-            || rules.charge(budget -> budget.reserve(run, Set.of())).isEmpty());
+        && (!run.hasDifferentialPrivacy()
+            || state.budget().hasSpent(run)
+            || rules.isAffordable(state.budget().reserve(run, Set.of(), false).needed(run)));
   }
 
   // Partners
@@ -275,8 +277,12 @@ public final class ConsentRules {
                 + ".");
   }
 
+  /** An owner who can be asked decides about them with the recipe. */
   private Optional<Decision> foreignWeights() {
-    boolean isTrusted = terms.weights() == Terms.Weights.ANY || terms.definition().isPresent();
+    boolean isTrusted =
+        terms.weights() == Terms.Weights.ANY
+            || terms.definition().isPresent()
+            || (isAsked() && run.continuesFrom().isEmpty());
     return refuseIf(
         !isTrusted && run.definition().getModel() != null && !KnownNetwork.isIn(run.definition()),
         AbsenceReason.CONSENT,
@@ -308,7 +314,70 @@ public final class ConsentRules {
     return run.digest().substring(0, SHOWN_DIGITS);
   }
 
-  // Preprocessing
+  // The use of the data
+
+  /** Notes all that is new about a run at once, so that one question can cover it. */
+  private Optional<Decision> askedUse(RunFacts.Data data) {
+    RunConsent before = state.runs();
+    if (run.isPrivate() && !run.hasDifferentialPrivacy()) {
+      state = state.with(before.consider(run, data, terms));
+    }
+    boolean isWaiting = !run.hasDifferentialPrivacy() && answeredRun().isPresent();
+    RunConsent after = state.runs();
+    state = state.with(before); // a run that cannot start uses up no consent
+    Optional<Decision> unfit =
+        data.schema().flatMap(schema -> preprocessing(schema, data.statistics()));
+    if (unfit.isPresent() && !isWaiting) {
+      return unfit;
+    }
+    state = state.with(after);
+    return isWaiting ? answeredRun() : run.isPrivate() ? Optional.empty() : requiredNoise();
+  }
+
+  private Optional<Decision> answeredRun() {
+    List<RunConsent.Concern> concerns = state.runs().concerns(run, terms);
+    boolean isDeclined = state.runs().isDeclined(run);
+    if (concerns.isEmpty() && (!isDeclined || run.hasDifferentialPrivacy())) {
+      return Optional.empty();
+    }
+    Objection why;
+    if (isDeclined) {
+      boolean isAboutNoise =
+          run.hasDifferentialPrivacy() || concerns.contains(RunConsent.Concern.NO_NOISE);
+      why =
+          new Objection(
+              isAboutNoise ? AbsenceReason.BUDGET : AbsenceReason.CONSENT,
+              "You stay out of run %s: you have said no to it.".formatted(run.id()));
+    } else {
+      why =
+          unanswered(
+              run.hasDifferentialPrivacy()
+                  ? "raised your limit for epsilon to " + state.runs().details(run).getFirst()
+                  : "agreed to this run without noise");
+    }
+    return ask(why, Subject.RUN, Set.of());
+  }
+
+  private Optional<Decision> fixedUse(RunFacts.Data data) {
+    boolean isChecked = !terms.allowsOpenRuns() && terms.definition().isEmpty();
+    return requiredNoise()
+        .or(this::namedCounts)
+        .or(() -> isChecked ? usualRecipe() : Optional.empty())
+        .or(() -> data.schema().filter(_ -> isChecked).flatMap(this::usualPreprocessing));
+  }
+
+  private Optional<Decision> usualRecipe() {
+    List<String> deviations =
+        run.hasDifferentialPrivacy() || terms.trustsRecipes() ? List.of() : Recipe.deviations(run);
+    return refuseIf(
+        !deviations.isEmpty(),
+        AbsenceReason.CONSENT,
+        "Run %s has no noise, and other settings than the defaults (%s), so its sums could show"
+            + " whole rows. Read 'coppice run show %1$s', and allow it with --definition %s.",
+        run.id(),
+        String.join(", ", deviations),
+        shortDigest());
+  }
 
   /** Counts have no noise, even if the training after them has. */
   private Optional<Decision> namedCounts() {
@@ -322,14 +391,8 @@ public final class ConsentRules {
 
   private Optional<Decision> preprocessing(
       ExpectedSchema schema, Optional<RunDefinition> statistics) {
-    if (!(terms.peers() instanceof Terms.Asked)) {
-      return terms.allowsOpenRuns() || terms.definition().isPresent()
-          ? Optional.empty()
-          : usualPreprocessing(schema);
-    }
-    boolean limitsEpsilon = terms.limit().filter(Budget.Limit::isFinite).isPresent();
     try {
-      state = state.with(state.preprocessing().consider(run, schema, statistics, limitsEpsilon));
+      state = state.with(state.preprocessing().consider(run, schema, statistics));
     } catch (DataFormatException e) {
       return refuse(
           AbsenceReason.DATA, "Run %s cannot use your data: %s", run.id(), e.getMessage());
@@ -369,31 +432,67 @@ public final class ConsentRules {
 
   private Optional<Decision> requiredNoise() {
     return refuseIf(
-        !run.hasDifferentialPrivacy() && terms.limit().filter(Budget.Limit::always).isPresent(),
+        !run.hasDifferentialPrivacy() && terms.requiresNoise(),
         AbsenceReason.BUDGET,
         "Run %s has no privacy.epsilon, and you want noise in every run.",
         run.id());
   }
 
-  private Optional<Decision> answeredLimit() {
-    return run.hasDifferentialPrivacy() && terms.limit().isEmpty()
-        ? ask(unanswered("set a limit for epsilon"), Subject.EPSILON, Set.of())
-        : Optional.empty();
+  private Optional<Decision> reserve(RunFacts.Data data) {
+    if (!run.hasDifferentialPrivacy()) {
+      return Optional.empty();
+    }
+    boolean isPerPerson = data.schema().filter(ExpectedSchema::hasIdentifier).isPresent();
+    Budget changed = state.budget().reserve(run, data.endedRuns(), isPerPerson);
+    double needed = changed.needed(run);
+    if (isAffordable(needed)) {
+      state = state.with(changed).with(state.runs().without(run));
+      return Optional.empty();
+    }
+    if (!isAsked()) {
+      return excess(changed, needed);
+    }
+    double usual = terms.limit().isEmpty() ? GaussianAccountant.muSquared(Budget.Limit.USUAL) : 0;
+    String limit = GaussianAccountant.epsilonText(Math.max(usual, needed));
+    state = state.with(state.runs().wanting(run, limit, data.today()));
+    return answeredRun();
   }
 
-  private Optional<Decision> charge(UnaryOperator<Budget> change) {
-    if (!run.hasDifferentialPrivacy() || terms.limit().isEmpty()) {
-      return answeredLimit();
+  /**
+   * People were admitted to a run at the price that it had reserved. If an operator makes it
+   * dearer, all runs count for everybody.
+   */
+  private Optional<Decision> spend(int round, Map<String, KeeperKeys> keepers) {
+    if (!run.hasDifferentialPrivacy()) {
+      return Optional.empty();
     }
-    Budget changed = change.apply(state.budget());
-    Optional<String> excess = changed.excess(run, terms.limit().get());
-    if (excess.isEmpty()) {
+    Budget changed = state.budget().spend(run, keepers, round);
+    boolean isPaid = changed.isPerPerson(run) && changed.isWithin(state.budget(), run);
+    Optional<Decision> refusal =
+        excess(changed, isPaid ? changed.needed(run) : changed.common(false));
+    if (refusal.isEmpty()) {
       state = state.with(changed);
     }
-    return excess.flatMap(sentence -> refuse(AbsenceReason.BUDGET, "%s", sentence));
+    return refusal;
+  }
+
+  private boolean isAffordable(double muSquared) {
+    return terms.limit().filter(limit -> muSquared <= limit.muSquared()).isPresent();
+  }
+
+  private Optional<Decision> excess(Budget budget, double needed) {
+    return terms
+        .limit()
+        .map(limit -> budget.excess(run, needed, limit))
+        .orElse(Optional.of("Run " + run.id() + " waits: you have not set a limit for epsilon."))
+        .flatMap(sentence -> refuse(AbsenceReason.BUDGET, "%s", sentence));
   }
 
   // Decisions
+
+  private boolean isAsked() {
+    return terms.peers() instanceof Terms.Asked;
+  }
 
   private Objection unanswered(String what) {
     return new Objection(
@@ -402,10 +501,7 @@ public final class ConsentRules {
 
   /** Options are fixed answers, so their owner is never asked. */
   private Optional<Decision> ask(Objection why, Subject subject, Set<Partner> partners) {
-    return Optional.of(
-        terms.peers() instanceof Terms.Asked
-            ? new Ask(state, why, subject, partners)
-            : new Refuse(state, why));
+    return Optional.of(isAsked() ? new Ask(state, why, subject, partners) : new Refuse(state, why));
   }
 
   private Optional<Decision> decline(String sentence) {

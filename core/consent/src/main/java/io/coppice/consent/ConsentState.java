@@ -15,6 +15,7 @@ public record ConsentState(
     PartnerSets sets,
     Set<String> lostRuns,
     PreprocessingConsent preprocessing,
+    RunConsent runs,
     Budget budget) {
 
   /** The state of a partner without a past. */
@@ -24,19 +25,24 @@ public record ConsentState(
         new PartnerSets(List.of()),
         Set.of(),
         new PreprocessingConsent(Map.of()),
+        RunConsent.EMPTY,
         Budget.UNUSED);
   }
 
   ConsentState with(PartnerSets changed) {
-    return new ConsentState(terms, changed, lostRuns, preprocessing, budget);
+    return new ConsentState(terms, changed, lostRuns, preprocessing, runs, budget);
   }
 
   ConsentState with(PreprocessingConsent changed) {
-    return new ConsentState(terms, sets, lostRuns, changed, budget);
+    return new ConsentState(terms, sets, lostRuns, changed, runs, budget);
   }
 
   ConsentState with(Budget changed) {
-    return new ConsentState(terms, sets, lostRuns, preprocessing, changed);
+    return new ConsentState(terms, sets, lostRuns, preprocessing, runs, changed);
+  }
+
+  ConsentState with(RunConsent changed) {
+    return new ConsentState(terms, sets, lostRuns, preprocessing, changed, budget);
   }
 
   /** Whether the owner has this key from the partner itself, not only from the operator. */

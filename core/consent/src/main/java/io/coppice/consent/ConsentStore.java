@@ -3,8 +3,10 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.run.RefusedException;
+import io.coppice.run.user.Digests;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.WholeFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -17,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -29,6 +32,7 @@ import java.util.function.Supplier;
 record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
 
   static final String SETS = "sets.txt";
+  private static final String RUNS = "runs.txt";
 
   /** The state without the budget, so that a damaged budget stops only the runs that need it. */
   ConsentState read() {
@@ -39,6 +43,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
                     sets(own),
                     RollbackDetector.lostRuns(own),
                     preprocessing(own),
+                    runs(own),
                     Budget.UNUSED))
         .orElseGet(() -> ConsentState.of(terms.get()));
   }
@@ -48,6 +53,11 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     return UserError.reading(
         home.file(SETS) + " is damaged",
         () -> new PartnerSets(lines.stream().map(PartnerSets.Answer::parse).toList()));
+  }
+
+  private static RunConsent runs(PartnerHome home) {
+    List<String> lines = home.lines(RUNS);
+    return UserError.reading(home.file(RUNS) + " is damaged", () -> RunConsent.parse(lines));
   }
 
   static PreprocessingConsent preprocessing(PartnerHome home) {
@@ -70,16 +80,36 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
    * @throws RefusedException if the file is damaged or unreadable
    */
   Budget budget() {
-    if (budgetFile.isEmpty() || Files.notExists(budgetFile.get())) {
-      return Budget.UNUSED;
-    }
+    return budgetFile.map(file -> read(file, Budget::parse)).orElse(Budget.UNUSED);
+  }
+
+  /**
+   * Changes the budgets of single people. Call it {@link #exclusively}.
+   *
+   * @param identifier its column. Each has a file of its own, because it names people differently
+   * @throws RefusedException if the file is damaged or unusable
+   */
+  <T> T changePeople(String identifier, Function<PersonBudgets, T> change) {
+    String column = Digests.hex(ContentDigest.ofValues("Identifier", identifier)).substring(0, 8);
+    Path file = Path.of(budgetFile.orElseThrow() + ".people-" + column);
+    PersonBudgets people = read(file, PersonBudgets::new);
+    T result = change.apply(people);
     try {
-      return Budget.parse(Files.readAllLines(budgetFile.get()));
+      WholeFile.writeSecret(file, people.text());
+    } catch (IOException e) {
+      throw unusableBudget();
+    }
+    return result;
+  }
+
+  private <T> T read(Path file, Function<List<String>, T> parser) {
+    try {
+      return parser.apply(Files.notExists(file) ? List.of() : Files.readAllLines(file));
     } catch (IllegalArgumentException e) {
       throw new RefusedException(
           AbsenceReason.BUDGET,
           "%s is damaged, so nobody knows what is spent; repair the line '%s'.",
-          budgetFile.get(),
+          file,
           e.getMessage());
     } catch (IOException e) {
       throw unusableBudget();
@@ -110,6 +140,12 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
             "Partners whose keys were compared by phone.",
             after.sets().newestKeys());
       }
+    }
+    if (!after.runs().equals(before.runs())) {
+      home.write(
+          RUNS,
+          "Your answers about single runs. To take one back, write NO and restart.",
+          after.runs().lines());
     }
     for (var entry : after.preprocessing().entries().entrySet()) {
       if (!entry.getValue().equals(before.preprocessing().entries().get(entry.getKey()))) {

@@ -31,7 +31,8 @@ public sealed interface Decision {
     PARTNERS,
     KEEPERS,
     PREPROCESSING,
-    EPSILON
+    /** The run itself: see {@link RunConsent}. */
+    RUN
   }
 
   /**

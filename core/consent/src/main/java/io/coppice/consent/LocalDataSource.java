@@ -233,6 +233,12 @@ public final class LocalDataSource implements PartnerData {
     return Optional.of(schema());
   }
 
+  @Override
+  public synchronized boolean hasNewPeople() {
+    Dataset data = newest.train();
+    return new DifferencingGuard(home, data).used(usable(data), false).people() >= LEAST;
+  }
+
   /**
    * The newest data that fit a run. A run with noise gets all of the newest: in a cohort, the
    * fiftieth new person would let 49 others in, which is more than the noise hides.

@@ -13,6 +13,11 @@ public interface PartnerData {
     return Optional.empty();
   }
 
+  /** Whether the data have 50 people whom no run without noise has used; false if unknown. */
+  default boolean hasNewPeople() {
+    return false;
+  }
+
   /** The samples. The agent asks for them only after the owner has agreed to the run. */
   AgentData samplesFor(RunDefinition run) throws InterruptedException;
 }

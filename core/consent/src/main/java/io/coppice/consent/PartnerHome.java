@@ -7,6 +7,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
 import io.coppice.schemas.WholeFile;
@@ -40,6 +41,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** The question whether runs may bring networks of their own. */
   public static final String ANY_NETWORK = "any-network";
+
+  /** The question whether the operator may choose the settings of runs without noise. */
+  public static final String ANY_RECIPE = "any-recipe";
+
+  /** The question whether runs need differential privacy. */
+  private static final String NOISE = "noise";
 
   /** The question how much all runs with differential privacy may reveal. */
   private static final String MAX_EPSILON = "max-epsilon";
@@ -179,7 +186,37 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   Terms terms(boolean allowsOpenRuns) {
     Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
-    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, limit());
+    boolean trustsRecipes = answer(ANY_RECIPE).orElse(false);
+    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit());
+  }
+
+  /** Whether the operator may bring weights, and choose settings, without a question. */
+  public void rememberTrust(boolean trustsOperator) {
+    remember(ANY_NETWORK, trustsOperator);
+    remember(ANY_RECIPE, trustsOperator);
+  }
+
+  /** Whether runs need differential privacy. Only the owners of tables are asked that. */
+  public Need noise() {
+    String stored = lines(NOISE).stream().findFirst().orElse("").strip();
+    return switch (stored) {
+      case "" ->
+          storedLimit().filter(Budget.Limit::always).isPresent() ? Need.REQUIRED : Need.OPTIONAL;
+      case "yes" -> Need.REQUIRED;
+      case "no" -> Need.OPTIONAL;
+      default -> Need.UNANSWERED;
+    };
+  }
+
+  public void rememberNoise(boolean isRequired) {
+    remember(NOISE, isRequired);
+  }
+
+  /** Notes that the data are a table. Until its owner has answered, runs need noise. */
+  public void openNoiseQuestion() {
+    if (lines(NOISE).isEmpty()) {
+      write(NOISE, noise() == Need.REQUIRED ? "yes\n" : "unanswered\n");
+    }
   }
 
   /** What the owner has answered about other partners so far. */
@@ -191,8 +228,15 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     write(question, (answer ? "yes" : "no") + "\n");
   }
 
-  /** Empty if the partner was never asked. */
+  /** Empty if the owner has been asked neither for a limit, nor whether runs need noise. */
   public Optional<Budget.Limit> limit() {
+    return storedLimit()
+        .map(Budget.Limit::epsilon)
+        .or(() -> Optional.of((double) Budget.Limit.USUAL).filter(_ -> !lines(NOISE).isEmpty()))
+        .map(epsilon -> new Budget.Limit(epsilon, noise() != Need.OPTIONAL));
+  }
+
+  private Optional<Budget.Limit> storedLimit() {
     return lines(MAX_EPSILON).stream()
         .findFirst()
         .map(
@@ -201,12 +245,19 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
+   * Stores a limit. With {@code always}, runs need noise from now on; with {@code none} alone, they
+   * do not, because they would guarantee nothing.
+   *
    * @throws IllegalArgumentException if this is no limit
    */
-  public Budget.Limit rememberLimit(String text) {
+  public void rememberLimit(String text) {
     Budget.Limit limit = Budget.Limit.parse(text);
-    write(MAX_EPSILON, (text.isBlank() ? "8" : text) + "\n");
-    return limit;
+    if (limit.always() || !limit.isFinite()) {
+      rememberNoise(limit.always());
+    } else if (noise() == Need.REQUIRED) {
+      rememberNoise(true); // earlier versions kept it in the text that is replaced now
+    }
+    write(MAX_EPSILON, (text.isBlank() ? Budget.Limit.USUAL : text) + "\n");
   }
 
   /** Keeps the keys of unfinished runs. */

@@ -34,8 +34,8 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
     /** Covered by what {@code join} has shown. */
     FIRST,
     /**
-     * The same, but it lacks a frequent class or most columns. Only runs without differential
-     * privacy need a yes for that.
+     * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
+     * runs without differential privacy need a yes for that.
      */
     ONLY_WITH_NOISE;
 
@@ -73,10 +73,7 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
    * @throws DataFormatException if the first one names a column that the schema lacks
    */
   PreprocessingConsent consider(
-      RunDefinition run,
-      ExpectedSchema schema,
-      Optional<RunDefinition> statistics,
-      boolean limitsEpsilon) {
+      RunDefinition run, ExpectedSchema schema, Optional<RunDefinition> statistics) {
     if (allows(run) || isDeclined(run)) {
       return this;
     }
@@ -91,9 +88,13 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
         counts ? schema.differencesOfStatistics(spec) : schema.differences(spec, true);
     boolean isFirst =
         counts
-            ? agreed().isEmpty() && differences.isEmpty() && !limitsEpsilon
+            ? agreed().isEmpty() && differences.isEmpty()
             : isFirstOpen() && schema.differences(spec, false).isEmpty();
-    if (isFirst) {
+    // Noise protects people however a run scales the columns that the schema allows.
+    boolean isCovered =
+        run.hasDifferentialPrivacy()
+            && (counts ? differences : schema.differences(spec, false)).isEmpty();
+    if (isFirst || isCovered) {
       // Titles come first. Otherwise a wrong one would let the operator try out classes forever.
       if (counts) {
         schema.checkTitlesOfStatistics(spec);
@@ -102,7 +103,9 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
       }
       if (differences.isEmpty() || run.hasDifferentialPrivacy()) {
         return with(
-            run, differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE, differences);
+            run,
+            isFirst && differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE,
+            differences);
       }
     }
     return answer(run).isPresent() ? this : with(run, Answer.OPEN, differences);
@@ -135,8 +138,12 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
   }
 
   /** Whether the agent has seen a run, and stays away from it until its owner says yes. */
-  boolean needsYes(RunDefinition run) {
+  public boolean needsYes(RunDefinition run) {
     return answer(run).filter(answer -> !answer.allows(run)).isPresent();
+  }
+
+  boolean isKnown(RunDefinition run) {
+    return answer(run).isPresent();
   }
 
   boolean isDeclined(RunDefinition run) {

@@ -181,7 +181,7 @@ final class PreprocessingText {
         schema.differences(run.dataSpec(), true).stream()
             .map(line -> "Run " + run.id() + ": " + line),
         Stream.of(
-            "Run %s learns %s, and sets all words and scaling (%s). You will be asked again if a run changes the preprocessing."
+            "Run %s learns %s, and sets all words and scaling (%s). You will be asked if a run without noise changes the preprocessing."
                 .formatted(run.id(), run.dataSpec().label().orElse("your labels"), file)));
   }
 }

@@ -4,6 +4,7 @@ import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
+import java.time.LocalDate;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -32,12 +33,16 @@ public sealed interface RunFacts {
    * @param schema of its data; empty if the owner's own code turns them into inputs
    * @param statistics the verified run from which this run's preprocessing follows
    * @param endedRuns ids of runs that no longer need the budget that they have reserved
+   * @param hasNewPeople whether enough people have come whom no run without noise has used
+   * @param today by the partner's own clock
    */
   record Data(
       Start start,
       Optional<ExpectedSchema> schema,
       Optional<RunDefinition> statistics,
-      Set<String> endedRuns)
+      Set<String> endedRuns,
+      boolean hasNewPeople,
+      LocalDate today)
       implements RunFacts {}
 
   /** An agent has found so many people for a private run without noise. */

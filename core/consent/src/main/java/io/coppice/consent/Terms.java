@@ -14,6 +14,8 @@ import java.util.stream.Collectors;
  * What an owner has decided for all runs: on the first day, or with the options of a service.
  *
  * @param allowsOpenRuns whether everybody may read single updates
+ * @param trustsRecipes whether the operator may choose the settings of runs without noise, and
+ *     start any number of them
  * @param definition the first digits of the digest of the only allowed run; empty for any
  * @param samples that an agent must have, and use in a round, in a private run without noise
  * @param limit empty until the owner has answered
@@ -23,6 +25,7 @@ public record Terms(
     Peers peers,
     boolean allowsOpenRuns,
     Weights weights,
+    boolean trustsRecipes,
     Optional<String> definition,
     int samples,
     Optional<Budget.Limit> limit,
@@ -30,7 +33,7 @@ public record Terms(
 
   /** Takes part in every run: for a trial, in which one person is everybody. */
   public static final Terms TRIAL =
-      new Terms(new Anybody(), true, Weights.ANY, Optional.of(Budget.Limit.NONE));
+      new Terms(new Anybody(), true, Weights.ANY, true, Optional.of(Budget.Limit.NONE));
 
   /** With whom the owner trains. */
   public sealed interface Peers {}
@@ -69,11 +72,17 @@ public record Terms(
   }
 
   /** Terms for any definition, with the usual number of samples. */
-  public Terms(Peers peers, boolean allowsOpenRuns, Weights weights, Optional<Budget.Limit> limit) {
+  public Terms(
+      Peers peers,
+      boolean allowsOpenRuns,
+      Weights weights,
+      boolean trustsRecipes,
+      Optional<Budget.Limit> limit) {
     this(
         peers,
         allowsOpenRuns,
         weights,
+        trustsRecipes,
         Optional.empty(),
         DisclosureLimits.LEAST_SAMPLES,
         limit,
@@ -81,7 +90,13 @@ public record Terms(
   }
 
   public Terms with(Peers others) {
-    return new Terms(others, allowsOpenRuns, weights, definition, samples, limit, countingRuns);
+    return new Terms(
+        others, allowsOpenRuns, weights, trustsRecipes, definition, samples, limit, countingRuns);
+  }
+
+  /** Whether runs need differential privacy, unless the owner makes an exception. */
+  public boolean requiresNoise() {
+    return limit.filter(Budget.Limit::always).isPresent();
   }
 
   /** Whether the owner leaves the checks of a run to the keepers of other partners. */

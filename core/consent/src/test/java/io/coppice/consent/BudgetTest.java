@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -35,6 +36,7 @@ class BudgetTest {
                   new Terms.Anybody(),
                   true,
                   Terms.Weights.ANY,
+                  true,
                   Optional.ofNullable(limit).map(Budget.Limit::parse)),
               Optional.empty(),
               Optional.of(file)));
@@ -45,7 +47,12 @@ class BudgetTest {
           .decide(
               run,
               new RunFacts.Data(
-                  RunFacts.Start.UNCHECKED, Optional.empty(), Optional.empty(), Set.of(ended)))
+                  RunFacts.Start.UNCHECKED,
+                  Optional.empty(),
+                  Optional.empty(),
+                  Set.of(ended),
+                  false,
+                  LocalDate.EPOCH))
           .enforce();
     }
 

@@ -15,6 +15,7 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
+import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
@@ -102,6 +103,7 @@ class ConsentSimulationTest {
                 new Terms.Asked("a"),
                 false,
                 Terms.Weights.VERIFIED,
+                false,
                 Optional.of(new Budget.Limit(LIMIT, false))));
     private CohortHistory cohorts = new CohortHistory(DisclosureLimits.LEAST_SAMPLES, Stream.of());
     private final Map<String, BitSet> joined = new HashMap<>();
@@ -109,6 +111,7 @@ class ConsentSimulationTest {
 
     // The books
     private final Set<Set<Partner>> agreed = new HashSet<>();
+    private final Set<String> approved = new HashSet<>();
     private final Set<Partner> compared = new HashSet<>();
     private final Set<Partner> replaced = new HashSet<>();
     private final Set<Partner> withdrawn = new HashSet<>();
@@ -184,13 +187,20 @@ class ConsentSimulationTest {
       if (canAsk) {
         state = state.with(state.sets().with(Word.YES, partners));
       } else {
-        Terms listed = state.terms().with(new Terms.Listed(partners, partners.size(), List.of()));
+        Terms listed =
+            new Terms(
+                new Terms.Listed(partners, partners.size(), List.of()),
+                false,
+                Terms.Weights.VERIFIED,
+                true,
+                state.terms().limit());
         state =
             new ConsentState(
                 listed,
                 state.sets().withList(partners),
                 state.lostRuns(),
                 state.preprocessing(),
+                state.runs(),
                 state.budget());
         noteDepartures(partners);
         restart();
@@ -221,6 +231,7 @@ class ConsentSimulationTest {
               new PartnerSets(answers.toList()),
               Set.copyOf(lost),
               state.preprocessing(),
+              RunConsent.parse(state.runs().lines().toList()),
               Budget.parse(state.budget().text().lines().toList()));
       cohorts = new CohortHistory(DisclosureLimits.LEAST_SAMPLES, cohorts.lines());
       joined.clear();
@@ -273,7 +284,13 @@ class ConsentSimulationTest {
       Set<String> ended = Set.of(any(disk.runs.keySet()));
       if (!allows(
           run,
-          new RunFacts.Data(RunFacts.Start.UNCHECKED, Optional.empty(), Optional.empty(), ended))) {
+          new RunFacts.Data(
+              RunFacts.Start.UNCHECKED,
+              Optional.empty(),
+              Optional.empty(),
+              ended,
+              false,
+              LocalDate.EPOCH))) {
         return false;
       }
       joined.put(run.id(), run.hasDifferentialPrivacy() ? people : cohort());
@@ -306,7 +323,13 @@ class ConsentSimulationTest {
       decision.objection().ifPresent(why -> reached.add(why.reason().name()));
       if (decision instanceof Decision.Ask ask) {
         assertThat(canAsk).isTrue();
-        if (random.nextBoolean()) {
+        if (ask.subject() == Decision.Subject.RUN) { // this owner never raises its limit
+          boolean agrees = !run.hasDifferentialPrivacy() && random.nextInt(4) > 0;
+          state = state.with(state.runs().withAnswer(run, agrees));
+          if (agrees) {
+            approved.add(run.digest());
+          }
+        } else if (random.nextBoolean()) {
           agree(ask.partners());
         } else {
           agreed.remove(ask.partners());
@@ -325,6 +348,7 @@ class ConsentSimulationTest {
       reached.add(run.hasDifferentialPrivacy() ? "noisy sum" : "exact sum");
       if (!run.hasDifferentialPrivacy()) {
         assertThat(agreed).contains(contributors);
+        assertThat(!canAsk || approved.contains(run.digest())).as("an unusual recipe").isTrue();
         BitSet cohort = joined.get(run.id());
         for (BitSet earlier : summed) {
           BitSet difference = (BitSet) cohort.clone();

@@ -16,6 +16,7 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
+import java.time.LocalDate;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -38,6 +39,7 @@ class FixedAnswersTest {
   private Terms.Peers peers = Terms.Listed.of(partners.known(), 3, List.of());
   private boolean allowsOpenRuns;
   private Optional<String> definition = Optional.empty();
+  private boolean trustsRecipes = true;
   private int samples = 50;
   private Optional<List<String>> countingRuns = Optional.empty();
   private Optional<ExpectedSchema> schema = Optional.empty();
@@ -49,7 +51,9 @@ class FixedAnswersTest {
 
   private String refusal(TrainingRun defined) {
     return refusal(
-        defined, new RunFacts.Data(RunFacts.Start.UNCHECKED, schema, Optional.empty(), Set.of()));
+        defined,
+        new RunFacts.Data(
+            RunFacts.Start.UNCHECKED, schema, Optional.empty(), Set.of(), false, LocalDate.EPOCH));
   }
 
   private String refusal(TrainingRun defined, RunFacts step) {
@@ -58,6 +62,7 @@ class FixedAnswersTest {
             peers,
             allowsOpenRuns,
             Terms.Weights.VERIFIED,
+            trustsRecipes,
             definition,
             samples,
             Optional.of(Budget.Limit.NONE),
@@ -97,8 +102,18 @@ class FixedAnswersTest {
   @Test
   void onlyNoiseExcusesRiskySettings() {
     run.getTraining().setLearningRate(2);
-    assertThat(refusal(run)).contains("together goes from 2.00");
+    assertThat(refusal(run)).contains("100 times training.learning-rate");
     assertThat(refusal(Partners.withNoise(run, 8))).isEmpty();
+  }
+
+  @Test
+  void otherSettingsThanTheDefaultsNeedTheDigest() {
+    trustsRecipes = false;
+    run.getTraining().setBatchSize(5000);
+    assertThat(refusal(run))
+        .contains("training.batch 5000", "--definition " + digest().substring(0, 16));
+    definition = Optional.of(digest());
+    assertThat(refusal(run)).isEmpty();
   }
 
   @Test

@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
+import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -90,6 +91,7 @@ class PreprocessingConsentTest {
   private Site partner(String name, List<String> rows) throws IOException {
     Files.createDirectories(home(name).directory());
     home(name).rememberLimit("8");
+    home(name).remember(PartnerHome.ANY_RECIPE, true); // RunConsentTest covers those questions
     Path file =
         Files.write(
             directory.resolve(name + ".csv"),
@@ -120,7 +122,12 @@ class PreprocessingConsentTest {
     return site.consent.decide(
         run,
         new RunFacts.Data(
-            RunFacts.Start.UNCHECKED, Optional.of(site.data.schema()), statistics, Set.of()));
+            RunFacts.Start.UNCHECKED,
+            Optional.of(site.data.schema()),
+            statistics,
+            Set.of(),
+            false,
+            LocalDate.EPOCH));
   }
 
   private Dataset samples(Site site, RunDefinition run) {
@@ -265,10 +272,19 @@ class PreprocessingConsentTest {
   }
 
   @Test
-  void aLimitOrTrainingWithNoiseMakesStatisticsAQuestion() throws IOException {
+  void noiseCoversEveryScalingButNoOtherColumn() throws IOException {
     Site data = partner("a", rows(100, 30));
-    assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
-    home("a").rememberLimit("none");
+    assertThat(answer(data, run(USUAL))).isEqualTo("joins");
+    assertThat(answer(data, run(withMean(51), "privacy.epsilon=1"))).isEqualTo("joins");
+    assertThat(answer(data, run(withMean(51)))).isEqualTo("UNANSWERED");
+    assertThat(
+            answer(data, run(USUAL.replace("name: work", "name: Patient_ID"), "privacy.epsilon=1")))
+        .isEqualTo("UNANSWERED");
+  }
+
+  @Test
+  void trainingWithNoiseMakesStatisticsAQuestion() throws IOException {
+    Site data = partner("a", rows(100, 30));
     assertThat(answer(data, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
     assertThat(answer(data, statistics())).isEqualTo("UNANSWERED");
     assertThat(new ConsentPolicy(home("a")).state().preprocessing().changes(statistics()))

@@ -31,6 +31,12 @@ public record AgentData(
     return new AgentData(train, Optional.empty(), Optional.empty());
   }
 
+  /** The same data, with a further choice of what a private run may use. */
+  public AgentData choosing(UnaryOperator<Dataset> further) {
+    return new AgentData(
+        train, holdOut, initialPruning, fitted -> further.apply(privately.apply(fitted)));
+  }
+
   /**
    * The same data with a run's classes, features and scaling.
    *

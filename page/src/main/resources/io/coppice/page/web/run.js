@@ -94,6 +94,7 @@ function hero(live, status, run, moment, redraw) {
           ${status.protection
             ? html`<p class="noise">${status.protection.join(' ')} <strong>In this run, ${status.spent}.</strong></p>`
             : nothing}
+          ${status.withoutNoise ? html`<p class="noise">${status.withoutNoise}</p>` : nothing}
           ${moment.hasBegun
             ? html`<p class="next"><a href=${`#/run/${status.run}/proof`}>Verify this run</a></p>`
             : nothing}

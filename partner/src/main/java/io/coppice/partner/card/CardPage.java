@@ -55,7 +55,7 @@ final class CardPage {
                             ? " (" + Figures.count(one.get("samples").asInt(), "sample") + ")"
                             : ""))
             + (card.path("secureAggregation").asBoolean()
-                ? ". A private run does not tell how many samples each has."
+                ? ". Secure aggregation hides how many samples each has."
                 : ""));
     int window = card.at("/input/2").asInt();
     fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows");
@@ -97,7 +97,7 @@ final class CardPage {
     fact(
         "Records",
         card.path("privacy").asText().isEmpty()
-            ? "No differential privacy: the model may reveal single records."
+            ? "No differential privacy: the model, and above all the log of its run, may reveal single records."
             : card.get("privacy").asText());
     fact("Lineage", list(card.path("lineage"), JsonNode::asText).replace(", ", " ← "));
     fact("Seal", card.path("seal").asText());

@@ -117,7 +117,9 @@ public record Provenance(PartnerHome home, Log log) {
           run.continuesFrom()
               .map(from -> "continues run " + from.getRun() + ", which the log lacks.")
               .orElse("began with weights of the operator, whom you do not trust with that.");
-      origin = origin.needing(operator("Run " + run.id() + " " + gap));
+      boolean isApproved =
+          run.continuesFrom().isEmpty() && new ConsentPolicy(home).state().runs().isApproved(run);
+      origin = origin.needing(isApproved ? Trust.OWNER : operator("Run " + run.id() + " " + gap));
     }
     origin.write(home, run.digest());
     return origin;

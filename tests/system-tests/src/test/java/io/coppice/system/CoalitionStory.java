@@ -91,16 +91,35 @@ abstract class CoalitionStory {
     joins.values().forEach(join -> join.await("Ready."));
   }
 
-  /** The words are the same, the hospital agrees, and it does not trust the operator's weights. */
+  /**
+   * The hospital needs no noise, the words are the same, and it agrees. It lets the operator choose
+   * settings, because stories use short runs, but it does not trust the operator's weights.
+   */
   void join(Machine hospital) throws IOException {
-    join(hospital, "patients.csv", "");
+    join(hospital, "patients.csv");
   }
 
-  void join(Machine hospital, String data, String trustsWeights) throws IOException {
+  void join(Machine hospital, String data, String... options) throws IOException {
+    PartnerHome home = homeOf(hospital);
+    home.subdirectory("");
+    home.remember(PartnerHome.ANY_RECIPE, true);
+    home.rememberNoise(false);
+    startJoin(hospital, data, options).answer("yes", "yes");
+  }
+
+  /** Types the command, and answers nothing yet. */
+  Command startJoin(Machine hospital, String data, String... options) throws IOException {
     String invitation = hospital.file("").getFileName() + ".invitation";
     Files.copy(operator.file(invitation), hospital.file(invitation));
-    joins.put(hospital, hospital.start("join", invitation, "--data", data));
-    joins.get(hospital).answer("yes", "yes", trustsWeights);
+    Stream<String> words = Stream.of("join", invitation, "--data", data);
+    joins.put(
+        hospital, hospital.start(Stream.concat(words, Stream.of(options)).toArray(String[]::new)));
+    return joins.get(hospital);
+  }
+
+  static PartnerHome homeOf(Machine hospital) {
+    String name = hospital.file("").getFileName().toString();
+    return new PartnerHome(name, hospital.file(name));
   }
 
   /** Boots a machine whose service starts again. Nobody is there to answer. */
@@ -154,8 +173,7 @@ abstract class CoalitionStory {
   }
 
   void awaitChoice(Machine hospital, String run) {
-    PartnerHome home =
-        new PartnerHome("", hospital.file(hospital.file("").getFileName().toString()));
+    PartnerHome home = homeOf(hospital);
     Await.until(
         run + " is considered",
         () -> home.lines("models.txt").stream().anyMatch(line -> line.startsWith(run + " ")),

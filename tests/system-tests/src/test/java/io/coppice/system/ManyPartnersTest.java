@@ -96,7 +96,8 @@ class ManyPartnersTest {
     for (Member member : members) {
       Files.writeString(member.home.file("sets.txt"), set);
       member.home.remember(PartnerHome.CONSENT, true);
-      member.home.remember(PartnerHome.ANY_NETWORK, false);
+      member.home.remember(PartnerHome.ANY_RECIPE, true); // the runs are short
+      member.home.rememberNoise(false);
     }
   }
 
@@ -205,7 +206,6 @@ class ManyPartnersTest {
   @Test
   void thirtyFinishWithNoiseWhileAThirdAreAway() throws Exception {
     invite(30);
-    members.forEach(member -> member.home.rememberLimit("8"));
     assertThat(
             start(
                 "--run thirty --rounds 3 --model logistic --set privacy.epsilon=8 --set agents.deadline=15s --data "

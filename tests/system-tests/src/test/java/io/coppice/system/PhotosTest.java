@@ -43,7 +43,7 @@ class PhotosTest extends CoalitionStory {
           photograph(kind, 30, plant.file("photos"));
         }
       }
-      join(plant, "photos", "yes");
+      join(plant, "photos", "--trust-operator");
       photograph(unseen, 10, operator.file("test-photos"));
     }
     joins.values().forEach(join -> join.await("Ready."));

@@ -151,9 +151,7 @@ class PlantedModelsTest extends CoalitionStory {
   }
 
   private void noiseNeedsTheOwner() throws Exception {
-    for (Machine founder : List.copyOf(joins.keySet()).subList(0, 3)) {
-      home(founder).rememberLimit("8");
-    }
+    home(south).rememberLimit("0.05");
     start(
         "--run noisy --from third --rounds 1 --set privacy.epsilon=0.1 --set privacy.quorum=3"
             + " --set agents.expected=3 --set privacy.keepers=east,north"

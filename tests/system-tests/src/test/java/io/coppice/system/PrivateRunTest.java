@@ -145,6 +145,7 @@ class PrivateRunTest {
                             Terms.Listed.of(all.known(), all.known().size(), List.of(partner)),
                             false,
                             Terms.Weights.VERIFIED,
+                            true,
                             Optional.of(Budget.Limit.parse("8"))),
                         Optional.empty(),
                         Optional.of(memory.resolve(partner + ".budget")))))

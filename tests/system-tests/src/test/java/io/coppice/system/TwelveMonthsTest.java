@@ -323,11 +323,6 @@ class TwelveMonthsTest extends CoalitionStory {
   private void noise() throws IOException {
     assertThat(start("--from last:tumours-1 --set privacy.epsilon=8"))
         .contains("Follows from privacy.epsilon", "Records of tumours-1, ", "allows 1 run like");
-    north.run("join", "--max-epsilon", "none");
-    for (Machine hospital : List.of(east, south)) {
-      joins.get(hospital).await("How much may all such runs");
-      joins.get(hospital).answer("");
-    }
     awaitEnd("tumours-11");
     joins
         .get(east)

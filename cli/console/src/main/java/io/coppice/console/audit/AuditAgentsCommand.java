@@ -60,7 +60,7 @@ final class AuditAgentsCommand extends Subcommand {
       run = open.run(runId);
       if (run.isPrivate()) {
         throw UserError.badInput(
-            "Run %s is private, so nobody can read a single update; each site can test the model on"
+            "Run %s uses secure aggregation, so nobody can read a single update; each site can test the model on"
                 + " its own data instead: 'coppice predict --model FILE.onnx --data PATH'.",
             run.id());
       }

@@ -29,6 +29,7 @@ public final class RunOptions implements IModelTransformer {
               Map.entry("--agents", "agents.expected"),
               Map.entry("--batch", "training.batch"),
               Map.entry("--density", "pruning.density"),
+              Map.entry("--epsilon", Settings.EPSILON),
               Map.entry("--label", "data.label"),
               Map.entry("--learning-rate", "training.learning-rate"),
               Map.entry("--local-steps", "training.local-steps"),
@@ -58,8 +59,8 @@ public final class RunOptions implements IModelTransformer {
                 .type(boolean.class)
                 .negatable(true)
                 .description(
-                    "Make the run private, so that nobody can read a single agent's update, or"
-                        + " open.")
+                    "Use secure aggregation, so that nobody can read a single agent's update. Only"
+                        + " --epsilon also protects people.")
                 .build())
         .addOption(
             OptionSpec.builder(SET)

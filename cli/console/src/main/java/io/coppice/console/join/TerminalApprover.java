@@ -1,8 +1,10 @@
 package io.coppice.console.join;
 
-import io.coppice.consent.Budget;
+import io.coppice.consent.RunConsent;
+import io.coppice.learning.data.Notation;
 import io.coppice.partner.Approver;
 import io.coppice.partner.Question;
+import io.coppice.run.privacy.GaussianAccountant;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -31,35 +33,82 @@ public final class TerminalApprover implements Approver {
         switch (question) {
           case Question.KeyCheck keys -> explain(keys);
           case Question.Participation first -> explain(first);
+          case Question.Noise _ -> explainNoise();
+          case Question.Recipe run -> explain(run);
+          case Question.Limit limit -> explain(limit);
           case Question.OperatorWeights _ -> explainWeights();
           case Question.NewPartners set -> explain(set);
           case Question.Keepers keepers -> explain(keepers);
           case Question.Preprocessing changed -> explain(changed);
         };
+    if (question instanceof Question.Noise) { // only a clear no gives up the guarantee
+      return line(prompt + " [Y/n]").map(line -> !line.matches("no?"));
+    }
     return line(prompt + " [y/N]").map(line -> line.startsWith("y"));
   }
 
-  @Override
-  public Optional<String> maxEpsilon() {
+  private String explainNoise() {
     out.println(
         """
 
-        A run has differential privacy: noise protects single records. Such runs need no further
-        question, even with fewer partners or other weights. Comparing them can still show what your
-        data add on average. Add the word 'always' to stay away from all other runs.\
+        Differential privacy adds noise to the training, so that nobody can tell whether a person was in
+        your data. It costs a little accuracy, and needs about 1,000 people in the whole coalition.
+          yes  For rows about people. A run without noise then needs your separate consent.
+          no   For data of machines, or partners who trust each other. Readers of the log, such as the
+               operator and the other partners, may then rebuild rows of your table. That gets easier
+               when a partner leaves, because sums with and without it can be compared.\
         """);
-    while (true) {
-      Optional<String> answer =
-          line(
-              "How much may all such runs together reveal about one record? 1: very little,"
-                  + " 8: usual, none: no limit  [8]");
-      try {
-        answer.ifPresent(Budget.Limit::parse);
-        return answer;
-      } catch (IllegalArgumentException e) {
-        out.println(e.getMessage());
-      }
+    return "Do runs need differential privacy?";
+  }
+
+  private String explain(Question.Recipe run) {
+    run.preprocessing().ifPresent(this::explain);
+    out.printf("%nRun %s has no differential privacy, and needs your consent:%n", run.run());
+    for (RunConsent.Concern concern : run.concerns()) {
+      out.println("  * " + sentence(concern, run));
     }
+    out.println("Without noise, readers of the log may rebuild rows or photos from the sums.");
+    return run.isStatistics()
+        ? "Do you agree to these statistics, and to one training with the default settings?"
+        : "Do you agree to this run?";
+  }
+
+  private static String sentence(RunConsent.Concern concern, Question.Recipe run) {
+    return switch (concern) {
+      case NO_NOISE, BUDGET -> "You require differential privacy. A yes makes one exception.";
+      case SETTINGS ->
+          "It differs from the default settings: "
+              + String.join(", ", run.settings())
+              + ".\n    With a wide network or a large batch, one sum can show most rows. Ask the operator why.";
+      case WEIGHTS ->
+          "The operator supplies its initial weights. Crafted ones can make a sum show single samples.";
+      case FRESH_START ->
+          "It starts from fresh weights again. Each such start reveals more about the same data.";
+      case BURST ->
+          "At least %d other runs have used the same data within %d days. Each one reveals more."
+              .formatted(RunConsent.BURST_RUNS, RunConsent.BURST_DAYS);
+    };
+  }
+
+  private String explain(Question.Limit limit) {
+    String needed = Notation.plain(limit.needed(), 4);
+    out.printf(
+        "%nRun %s has differential privacy. Epsilon limits what all such runs together reveal about a person.%n",
+        limit.run());
+    out.println(
+        limit.limit() == 0
+            ? "Within your limit, they need no question, even with fewer partners or other weights."
+            : "Your limit is %s, and this run would exceed it."
+                .formatted(Notation.plain(limit.limit(), 4)));
+    out.printf(
+        "With %s, the best guess whether a person was in your data is right at most %s of the time; chance is 50 %%.%n",
+        needed, rightGuesses(limit.needed()));
+    return "Do you allow epsilon " + needed + " in all?";
+  }
+
+  private static String rightGuesses(double epsilon) {
+    double share = GaussianAccountant.rightGuesses(GaussianAccountant.muSquared(epsilon));
+    return (int) Math.ceil(100 * share) + " %";
   }
 
   private String explain(Question.KeyCheck keys) {
@@ -80,17 +129,17 @@ public final class TerminalApprover implements Approver {
             who    %s train one model together.
             what   In each round, this machine trains the model on your data. It sends the change of
                    the model, hidden under random numbers. Only the sum of all changes can be read.
-                   For a table, it sends statistics in the same way: counts of values, and the words
-                   that at least five of your people have. Their sums have no noise.
+                   For a table, it sends statistics in the same way, such as counts of values.
             data   Your data never leave this machine. Runs read them as shown above, and the operator
-                   can learn that schema. The first run that fits it sets all classes, words and the
-                   scaling. Other preprocessing needs another yes.
-            when   In every private run of these partners, until you stop this command.
+                   can learn that schema.
+            when   In the runs of these partners, until you stop this command. With differential
+                   privacy, all runs together stay within your limit: epsilon 8, unless you change it.
+                   Without it, you agree at most to one model with the default settings, and to its
+                   weekly or monthly updates. You are asked about anything else.
             risk   If you join later than others, or leave, sums with and without you can be compared.
                    That shows what your data add on average, such as the share of each class.
                    Without differential privacy, somebody who has a person's row or photo may find out
-                   whether it was used. For photos, that can be certain. A hostile operator can even
-                   rebuild whole rows from the sums, without another question (docs/privacy.md).
+                   whether it was used. For photos, that can be certain, even after you erase one.
             script A Python script prepares its data itself, and sends no statistics.
           """,
         names(first.partners()));
@@ -147,9 +196,9 @@ public final class TerminalApprover implements Approver {
     out.println(
         """
 
-          The operator may bring a network with weights of its own. Somebody who crafts such weights
-          could make a sum show single samples. Models that you have trained together need no such trust,
-          and neither does the pretrained MobileNet.\
+          The operator supplies the initial weights of your network, and chooses the training settings.
+          In a run without differential privacy, crafted weights or settings could make a sum show
+          single samples.\
           """);
     return "Do you trust the operator with that?";
   }

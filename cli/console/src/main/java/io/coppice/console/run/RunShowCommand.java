@@ -40,14 +40,13 @@ final class RunShowCommand extends Subcommand {
 
   private void print(TrainingRun definition, List<String> promise) {
     out.printf(
-        "Run %s is %s.%n%s%n%n",
+        "Run %s %s.%n%s%n%n",
         definition.getRunId(),
         definition.getPrivacy() == null
-            ? "open: everybody who reads the log can read every update"
-            : "private: nobody can read a single update",
+            ? "is open: everybody who reads the log can read every update"
+            : "uses secure aggregation: nobody can read a single update",
         promise.isEmpty()
-            ? "It has no differential privacy (privacy.epsilon), so its model may remember a"
-                + " single record."
+            ? "It has no differential privacy, so readers of the log may rebuild rows or images."
             : String.join(System.lineSeparator(), promise));
     TextTable settings = new TextTable(3, "setting", "value", "");
     for (Setting setting : Settings.ALL) {

@@ -8,6 +8,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Shell;
+import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
@@ -32,6 +33,9 @@ final class RunStartCommand extends Subcommand {
   @Option(names = "--from", paramLabel = "RUN")
   private String from;
 
+  @Option(names = "--people", paramLabel = "N")
+  private Integer people;
+
   @Option(names = "--coalition", paramLabel = "DIR", defaultValue = Coalition.USUAL_DIRECTORY)
   private Path directory;
 
@@ -55,9 +59,15 @@ final class RunStartCommand extends Subcommand {
     if (runId != null) {
       draft.option("--run", "run", runId);
     }
+    UserError.checkAtLeast("--people", people, 1);
     var options =
         new RunStarter.Options(
-            Optional.ofNullable(data), Optional.ofNullable(from), ifAbsent, dryRun);
+            Optional.ofNullable(data),
+            Optional.ofNullable(from),
+            Optional.ofNullable(people),
+            ifAbsent,
+            dryRun,
+            spec.root().commandLine().getParseResult().originalArgs());
     Optional<RunDefinition> run =
         new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out)
             .start(draft);

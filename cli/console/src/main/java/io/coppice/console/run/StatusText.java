@@ -9,6 +9,7 @@ import io.coppice.run.user.TextTable;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
+import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.StatusLine;
@@ -71,6 +72,9 @@ public record StatusText(PrintWriter out) {
     out.println();
     SettingsText.description(run.run().definition()).forEach(this::line);
     run.protection().promise().forEach(sentence -> line("noise", sentence));
+    if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
+      line("noise", PrivacyGuarantee.WITHOUT_NOISE);
+    }
     out.println();
     line("defined", time(Instant.ofEpochMilli(run.run().since())) + " UTC");
     run.finished().ifPresent(end -> line("finished", time(end.getFinishedAt()) + " UTC"));

@@ -201,6 +201,11 @@ public final class Dataset {
         i -> people.isNamed(position(i)) ? first.computeIfAbsent(person(i), _ -> i) : i);
   }
 
+  /** Whether a column names the {@linkplain #person person} of a sample. */
+  public boolean isNamed(int sample) {
+    return people.isNamed(position(sample));
+  }
+
   /** Which samples belong together, by {@link #position}. */
   public People grouping() {
     return people;
@@ -405,6 +410,12 @@ public final class Dataset {
   public Dataset where(IntPredicate isKept) {
     int[] kept = IntStream.range(0, size()).filter(isKept).toArray();
     return kept.length == size() ? this : subset(kept);
+  }
+
+  /** The same samples; those whose index passes a test lose their label. */
+  public Dataset unlabelling(IntPredicate isChosen) {
+    int[] positions = IntStream.range(0, size()).filter(isChosen).map(this::position).toArray();
+    return new Dataset(shape, samples, labels.without(positions), people, view, notes);
   }
 
   /**

@@ -141,6 +141,13 @@ public record Labels(
     return problem.isEmpty() ? this : inOrder(ids, List.of());
   }
 
+  /** The same labels, except that these samples have none. */
+  Labels without(int[] samples) {
+    int[] kept = ids.clone();
+    Arrays.stream(samples).forEach(sample -> kept[sample] = NONE);
+    return new Labels(kept, classes, wanted, weights, target, problem);
+  }
+
   /** The names in their usual order: numbers by value, words by alphabet. */
   public List<String> names() {
     check();

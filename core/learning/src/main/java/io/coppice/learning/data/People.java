@@ -90,6 +90,11 @@ public class People {
     return Optional.empty();
   }
 
+  /** The same column, if the owner has declared that its names last. A guess never counts. */
+  public Optional<String> identifier() {
+    return Optional.empty();
+  }
+
   /** The names to compare with a column of other data. */
   protected Optional<Names> names(String title) {
     return Optional.empty();

@@ -30,6 +30,8 @@ public final class TrainingDefaults {
 
   private static final String DECAY = "training.weight-decay";
 
+  private static final double LARGEST_DECAY = 0.03;
+
   private TrainingDefaults() {}
 
   /**
@@ -104,13 +106,44 @@ public final class TrainingDefaults {
         : choices;
   }
 
+  /**
+   * Whether {@link #of} may choose a value for a run's kind of data. A partner does not know how
+   * many rows the others have, so it accepts the choices for all sizes.
+   *
+   * @param isFallback whether the value is the default where this class chooses none
+   */
+  static boolean mayChoose(RunDefinition run, String key, String value, boolean isFallback) {
+    List<Integer> input = run.definition().getArchitecture().getInputShape();
+    boolean areImages = input.get(1) > 1;
+    boolean areRows = !run.dataSpec().columns().isEmpty() && input.get(2) == 1;
+    boolean isChosen =
+        switch (key) {
+          case "rounds" -> value.matches("30|50");
+          case "training.batch" -> value.matches("10|20|50|100");
+          case "training.local-steps" -> isWithin(value, 20, areRows ? 100 : 50);
+          case DECAY -> isWithin(value, 0, areRows ? LARGEST_DECAY : 0);
+          case NETWORK ->
+              value.equals(
+                  areRows
+                      ? "tabular"
+                      : fitsLenet(input.get(0), input.get(1), input.get(2)) ? "lenet5" : "mlp");
+          default -> isFallback;
+        };
+    return isChosen || (isFallback && areImages); // large sets of images keep the fallbacks
+  }
+
+  private static boolean isWithin(String number, double least, double most) {
+    return Double.parseDouble(number) >= least && Double.parseDouble(number) <= most;
+  }
+
   /** Whether each sample is one row of a table. */
   private static boolean areRows(Dataset data) {
     return !data.features().isEmpty() && data.width() == 1;
   }
 
   private static Choice weightDecay(int rows, int classes) {
-    double decay = Math.min(0.03, WeightDecay.ofSamples(rows)) * WeightDecay.ofClasses(classes);
+    double decay =
+        Math.min(LARGEST_DECAY, WeightDecay.ofSamples(rows)) * WeightDecay.ofClasses(classes);
     return new Choice(DECAY, Notation.plain(decay, 2), String.format("%,d rows in all", rows));
   }
 
@@ -147,8 +180,12 @@ public final class TrainingDefaults {
 
   /** Whether images are large enough for the usual network. */
   public static boolean fitsLenet(Dataset data) {
+    return fitsLenet(data.channels(), data.height(), data.width());
+  }
+
+  private static boolean fitsLenet(int channels, int height, int width) {
     try {
-      new Architecture("lenet5", data.channels(), data.height(), data.width(), 2);
+      new Architecture("lenet5", channels, height, width, 2);
       return true;
     } catch (IllegalArgumentException e) {
       return false;

@@ -141,6 +141,11 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     client.ask(new Request("PUT", "/v1/lost", String.join("\n", runIds).getBytes(UTF_8)));
   }
 
+  /** Tells the operator what this partner asks of runs. */
+  public void tell(NoiseTerms terms) {
+    client.ask(new Request("PUT", "/v1/noise", terms.text().getBytes(UTF_8)));
+  }
+
   int partitions(Topic topic) {
     if (partitions.isEmpty()) {
       Map<Topic, Integer> found = new EnumMap<>(Topic.class);

@@ -45,7 +45,7 @@ public final class Rules {
   private final List<Problem> problems = new ArrayList<>();
 
   /** Adam moves each parameter by about this much per round. */
-  public static final double LARGEST_ADAM_RATE = 0.1;
+  private static final double LARGEST_ADAM_RATE = 0.1;
 
   private Rules(TrainingRun run) {
     this.run = run;

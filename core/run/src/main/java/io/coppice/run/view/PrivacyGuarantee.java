@@ -19,6 +19,11 @@ import java.util.stream.Stream;
  */
 public record PrivacyGuarantee(double muSquared, List<String> limits) {
 
+  /** What a reader must know about a run that has only secure aggregation. */
+  public static final String WITHOUT_NOISE =
+      "Secure aggregation hides each partner's update, but this run has no differential privacy:"
+          + " readers of the log may rebuild rows or images from the sums.";
+
   /**
    * @param all the runs of the log; asked only for a run with differential privacy that continues
    *     another one

@@ -46,6 +46,9 @@ public final class RunJson {
                 run.protection()
                     .promise()
                     .forEach(node.put("spent", spent).putArray("protection")::add));
+    if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
+      node.put("withoutNoise", PrivacyGuarantee.WITHOUT_NOISE);
+    }
     run.mask()
         .filter(_ -> run.run().algorithm().trainsNetwork())
         .ifPresent(mask -> node.put("density", mask.density()));

@@ -48,15 +48,10 @@ class DisclosureLimitsTest {
     assertThat(Rules.refusal(privateRun(run -> {}))).isEmpty();
     refuses("training.batch is 49;", run -> samples(run, 7, 7));
     refuses("asks all agents", run -> run.getParticipation().setParticipants(2));
-    refuses("together goes from 0.100 to 0.000100;", run -> decay(run, 0.4642));
-    refuses("together goes from 2.00 to 2.00;", run -> run.getTraining().setLearningRate(2));
-    refuses("server-learning-rate is 3.00;", run -> run.getTraining().setServerLearningRate(3));
     refuses(
         "server-optimiser is adam;",
         run -> run.getTraining().setServerOptimiser(ServerOptimiser.ADAM));
     refuses("training.batch is 9;", run -> samples(run, 6, 9));
-    refuses("privacy.range is 0.0500;", run -> run.getPrivacy().setRange(0.05));
-    refuses("privacy.range is 200;", run -> run.getPrivacy().setRange(200));
     refuses("data.shares goes from 0.00100 to 0.999", DisclosureLimitsTest::withARareClass);
   }
 
@@ -75,10 +70,6 @@ class DisclosureLimitsTest {
   private static void samples(TrainingRun.Builder run, int steps, int batch) {
     run.getTraining().setLocalSteps(steps);
     run.getTraining().setBatchSize(batch);
-  }
-
-  private static void decay(TrainingRun.Builder run, double decay) {
-    run.getTraining().setLearningRateDecay(decay);
   }
 
   @Test

@@ -146,10 +146,21 @@ public final class ExpectedSchema {
         "a person",
         List.of(
             data.personColumn()
-                .map(name -> "all samples with the same " + name)
+                .map(
+                    name ->
+                        "all samples with the same "
+                            + name
+                            + (hasIdentifier()
+                                ? "; each has a privacy budget of its own"
+                                : "; if that never changes, write 'identifier: " + name + "'"))
                 .orElse("each sample; if a column names people, write 'together: COLUMN'")));
     lines.values().removeIf(List::isEmpty);
     return lines;
+  }
+
+  /** Whether the owner has declared a column of lasting identifiers. */
+  public boolean hasIdentifier() {
+    return data.grouping().identifier().isPresent();
   }
 
   private String shown(Column column) {

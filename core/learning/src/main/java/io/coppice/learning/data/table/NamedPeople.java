@@ -139,6 +139,12 @@ public final class NamedPeople extends People {
   }
 
   @Override
+  public Optional<String> identifier() {
+    return column()
+        .filter(name -> table.flatMap(own -> own.options().identifier()).equals(Optional.of(name)));
+  }
+
+  @Override
   protected void checkWindows() {
     int window = table.map(own -> own.options().window()).orElse(1);
     if (table.isPresent() && table.get().options().stride() != window) {

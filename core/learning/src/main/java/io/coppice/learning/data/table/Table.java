@@ -377,7 +377,9 @@ public final class Table {
    */
   public Dataset build() {
     checkNamed("ignore", options.ignore());
-    checkNamed("together", options.together().stream().toList());
+    checkNamed(
+        options.identifier().isPresent() ? "identifier" : "together",
+        options.together().stream().toList());
     checkNamed("keep", options.keep());
     findTime();
     if (!images.isEmpty()) {

@@ -33,6 +33,8 @@ import org.yaml.snakeyaml.error.YAMLException;
  * @param predict "classes" or "number"; empty if the label decides
  * @param ignore columns to leave out
  * @param together a column that names people or things
+ * @param identifier a column that names each person in the same way in all exports, so that the
+ *     privacy budget can count per person. It also keeps rows together
  * @param keep columns that are features, although they look like names, dates or row numbers
  * @param window rows of a time series that make one sample; 1 if every row is one
  * @param stride rows from one window to the next
@@ -48,6 +50,7 @@ public record TableOptions(
     Optional<String> predict,
     List<String> ignore,
     Optional<String> together,
+    Optional<String> identifier,
     List<String> keep,
     Integer window,
     Integer stride,
@@ -67,6 +70,10 @@ public record TableOptions(
   /** Jackson passes null for keys that the file lacks. */
   public TableOptions {
     ignore = all(ignore);
+    checkArgument(
+        identifier.isEmpty() || together.isEmpty() || together.equals(identifier),
+        "identifier names people already; leave together out.");
+    together = identifier.isPresent() ? identifier : together;
     keep = all(keep);
     gaps = all(gaps);
     ranges = all(ranges);
@@ -148,6 +155,7 @@ public record TableOptions(
         cells.predict,
         List.of(),
         window > 1 ? cells.together : own.together,
+        Optional.empty(),
         window > 1 ? cells.keep : List.of(),
         window,
         1,
@@ -166,7 +174,7 @@ public record TableOptions(
     String key = wrong.getPath().getFirst().getFieldName();
     return wrong instanceof UnrecognizedPropertyException
         ? format(
-            "There is no option %s; choose from label, ignore, together, keep, window, stride,"
+            "There is no option %s; choose from label, ignore, together, identifier, keep, window, stride,"
                 + " gaps, predict, ranges, encoding, separator, decimal, header.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);

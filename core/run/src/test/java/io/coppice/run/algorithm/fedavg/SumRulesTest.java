@@ -41,10 +41,10 @@ class SumRulesTest {
   }
 
   private static TrainingRun definition(JsonNode given) {
-    TrainingRun run = Definitions.run("run").setRounds(given.get("rounds").asInt()).build();
+    TrainingRun run = Definitions.run("run").build();
     String network = given.get("convolution").asBoolean() ? "lenet5" : "logistic";
     run.setArchitecture(new Architecture(network, List.of(1, 28, 28), 10));
-    run.setPrivacy(new Privacy(List.of(), List.of(), 3, given.get("range").asDouble(), null));
+    run.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.6, null));
     run.getParticipation().setParticipants((Integer) given.get("participants").numberValue());
     run.setData(new DataDefinition());
     run.getData().setShares(given.get("shares").valueStream().map(JsonNode::asDouble).toList());
@@ -52,10 +52,7 @@ class SumRulesTest {
     training.setLocalSteps(given.get("localSteps").asInt());
     training.setBatchSize(given.get("batchSize").asInt());
     training.setLearningRate(given.get("learningRate").asDouble());
-    training.setLearningRateDecay(given.get("learningRateDecay").asDouble());
     training.setServerOptimiser(ServerOptimiser.valueOf(given.get("serverOptimiser").asText()));
-    training.setServerLearningRate(given.get("serverLearningRate").asDouble());
-    training.setWeightDecay(given.get("weightDecay").asDouble());
     training.setClassWeights(given.get("classWeights").asBoolean());
     return run;
   }

@@ -1,0 +1,114 @@
+package io.coppice.consent;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.ContentDigest;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/**
+ * Which runs with differential privacy each person has been in, so that a {@link Budget} counts per
+ * person (individual privacy filters: Feldman and Zrnic, 2021). People are keyed hashes of their
+ * identifiers, and stay listed after their rows are deleted. Not thread-safe.
+ */
+/*
+ * Whether a person takes part depends only on that person's own earlier runs, so it needs no noise
+ * of its own. A run that is not listed here counts for everybody. Losing this file therefore
+ * costs accuracy, but never privacy.
+ */
+final class PersonBudgets {
+
+  private final String key;
+
+  /** Digests of definitions. */
+  private final List<String> runs = new ArrayList<>();
+
+  /** By the hash of a person: positions in {@link #runs}. */
+  private final Map<String, BitSet> people = new LinkedHashMap<>();
+
+  /**
+   * @param lines from {@link #text}; none for a partner without a past
+   * @throws IllegalArgumentException with the first damaged line as its message
+   */
+  PersonBudgets(List<String> lines) {
+    String found = null;
+    for (String line : lines) {
+      String[] words = line.split(" ");
+      if (line.matches("key \\p{XDigit}+")) {
+        found = words[1];
+      } else if (found != null && line.matches("run \\p{XDigit}+")) {
+        runs.add(words[1]);
+      } else if (found != null && line.matches("\\p{XDigit}{16} [01]{" + runs.size() + "}")) {
+        BitSet own = people.computeIfAbsent(words[0], _ -> new BitSet());
+        for (int run = 0; run < runs.size(); run++) {
+          own.set(run, words[1].charAt(run) == '1');
+        }
+      } else if (!line.isBlank() && !line.startsWith("#")) {
+        throw new IllegalArgumentException(line);
+      }
+    }
+    key = found != null ? found : UUID.randomUUID().toString().replace("-", "");
+  }
+
+  /**
+   * Charges a run to each person who can still afford it, and returns those people.
+   *
+   * @param present the people in the data, as {@code Dataset.person} names them
+   * @param budget has reserved the run
+   */
+  Set<Long> admit(RunDefinition run, Set<Long> present, Budget budget, Budget.Limit limit) {
+    String digest = run.digest();
+    if (!runs.contains(digest)) {
+      if (budget.hasSpent(run)) {
+        return Set.of(); // nobody knows who was in its earlier rounds
+      }
+      runs.add(digest);
+    }
+    int own = runs.indexOf(digest);
+    double[] costs = runs.stream().mapToDouble(one -> budget.muSquared(one::equals)).toArray();
+    double left = limit.muSquared() - budget.muSquared(one -> !runs.contains(one)) - costs[own];
+    Set<Long> admitted = new HashSet<>();
+    for (long person : present) {
+      BitSet joined = people.computeIfAbsent(hash(person), _ -> new BitSet());
+      if (joined.stream().filter(one -> one != own).mapToDouble(one -> costs[one]).sum() <= left) {
+        joined.set(own);
+        admitted.add(person);
+      }
+    }
+    return admitted;
+  }
+
+  /** Whether earlier runs had people, but none of these. */
+  boolean areAllNew(Set<Long> present) {
+    return !people.isEmpty() && present.stream().map(this::hash).noneMatch(people::containsKey);
+  }
+
+  private String hash(long person) {
+    return HexFormat.of().toHexDigits(ContentDigest.ofValues("Person", key, person).getLong());
+  }
+
+  byte[] text() {
+    StringBuilder text =
+        new StringBuilder("# The runs with noise that each person was in. Never delete a line.\n");
+    text.append("key ").append(key).append('\n');
+    text.append(runs.stream().map(run -> "run " + run + "\n").collect(Collectors.joining()));
+    people.forEach(
+        (person, joined) -> {
+          text.append(person).append(' ');
+          for (int run = 0; run < runs.size(); run++) {
+            text.append(joined.get(run) ? '1' : '0');
+          }
+          text.append('\n');
+        });
+    return text.toString().getBytes(UTF_8);
+  }
+}

@@ -1,0 +1,284 @@
+package io.coppice.consent;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Recipe;
+import io.coppice.run.settings.KnownNetwork;
+import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The owner's consent to single runs. Without noise, it covers a run's whole {@link Recipe}, and
+ * one start from fresh weights. With noise, only a run beyond the budget needs an answer.
+ * Immutable.
+ *
+ * @param entries by the digest of the definition, oldest first. The agent adds those that need an
+ *     answer, so that a terminal can answer for a service without reading the data
+ */
+public record RunConsent(Map<String, Entry> entries) {
+
+  static final RunConsent EMPTY = new RunConsent(Map.of());
+
+  /** So many runs on unchanged data within {@link #BURST_DAYS} need no question. */
+  public static final int BURST_RUNS = 2;
+
+  public static final int BURST_DAYS = 10;
+
+  /** Why a run needs the owner's yes. */
+  public enum Concern {
+    /** The owner requires differential privacy, and the run has none. */
+    NO_NOISE,
+    /** It has other settings than Coppice's defaults. */
+    SETTINGS,
+    /** It starts from weights that only the operator vouches for. */
+    WEIGHTS,
+    /** An earlier run has started from fresh weights, too. Such first rounds reveal the most. */
+    FRESH_START,
+    /** It follows other runs closely, on the same data. */
+    BURST,
+    /** It has differential privacy, but the owner's limit does not allow it. */
+    BUDGET
+  }
+
+  enum Answer {
+    OPEN,
+    NO,
+    YES,
+    /** It needed no question. */
+    USUAL
+  }
+
+  enum Kind {
+    STATISTICS,
+    FRESH,
+    CONTINUED,
+    NOISY;
+
+    static Kind of(RunDefinition run) {
+      if (run.hasDifferentialPrivacy()) {
+        return NOISY;
+      }
+      return run.countsRawValues()
+          ? STATISTICS
+          : run.continuesFrom().isPresent() ? CONTINUED : FRESH;
+    }
+  }
+
+  /**
+   * @param day by the partner's own clock
+   * @param preprocessing its file, which tells the models of a partner apart
+   * @param concerns all that could matter; the owner's terms decide which do
+   * @param details the run's {@link Recipe#deviations}; with noise, the limit that it needs
+   */
+  record Entry(
+      Answer answer,
+      String run,
+      Kind kind,
+      LocalDate day,
+      String preprocessing,
+      Set<Concern> concerns,
+      List<String> details) {
+
+    Entry with(Answer other) {
+      return new Entry(other, run, kind, day, preprocessing, concerns, details);
+    }
+
+    boolean isAllowed() {
+      return answer == Answer.YES || answer == Answer.USUAL;
+    }
+
+    boolean counts(Concern concern, Terms terms) {
+      return switch (concern) {
+        case NO_NOISE -> terms.requiresNoise();
+        case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
+        case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
+        case BUDGET ->
+            terms.limit().map(Budget.Limit::epsilon).orElse(0.0)
+                < Double.parseDouble(details.getFirst());
+      };
+    }
+
+    List<Concern> open(Terms terms) {
+      return concerns.stream().filter(concern -> counts(concern, terms)).sorted().toList();
+    }
+  }
+
+  /** Notes a run without noise as allowed, or as a question. */
+  RunConsent consider(RunDefinition run, RunFacts.Data facts, Terms terms) {
+    Answer before = answer(run).orElse(Answer.OPEN);
+    if (before != Answer.OPEN && !(before == Answer.USUAL && terms.requiresNoise())) {
+      return this;
+    }
+    RunConsent others = without(run);
+    List<Entry> allowed = others.entries.values().stream().filter(Entry::isAllowed).toList();
+    List<String> deviations = Recipe.deviations(run);
+    Set<Concern> concerns = concerns(run, facts, deviations, allowed);
+    // A yes to statistics is a yes to one training after them.
+    boolean isAnnounced =
+        Kind.of(run) == Kind.FRESH
+            && !allowed.isEmpty()
+            && allowed.getLast().kind == Kind.STATISTICS
+            && allowed.getLast().answer == Answer.YES;
+    if (isAnnounced) {
+      concerns.removeAll(Set.of(Concern.NO_NOISE, Concern.FRESH_START));
+    }
+    Entry entry = question(run, facts.today(), concerns, deviations);
+    return others.with(run, entry.open(terms).isEmpty() ? entry.with(Answer.USUAL) : entry);
+  }
+
+  private static Set<Concern> concerns(
+      RunDefinition run, RunFacts.Data facts, List<String> deviations, List<Entry> allowed) {
+    Kind kind = Kind.of(run);
+    String preprocessing = PreprocessingConsent.file(run);
+    Set<Concern> concerns = EnumSet.of(Concern.NO_NOISE);
+    boolean isAgreedRecipe =
+        kind == Kind.CONTINUED
+            && allowed.stream().anyMatch(earlier -> earlier.details.containsAll(deviations));
+    if (!deviations.isEmpty() && !isAgreedRecipe) {
+      concerns.add(Concern.SETTINGS);
+    }
+    if (kind == Kind.FRESH) {
+      if (run.definition().getModel() != null && !KnownNetwork.isIn(run.definition())) {
+        concerns.add(Concern.WEIGHTS);
+      }
+      if (allowed.stream().anyMatch(earlier -> earlier.kind != Kind.STATISTICS)) {
+        concerns.add(Concern.FRESH_START);
+      }
+    }
+    long recent =
+        allowed.stream()
+            .filter(earlier -> earlier.preprocessing.equals(preprocessing))
+            .filter(earlier -> earlier.day.isAfter(facts.today().minusDays(BURST_DAYS)))
+            .count();
+    if (kind == Kind.CONTINUED && !facts.hasNewPeople() && recent >= BURST_RUNS) {
+      concerns.add(Concern.BURST);
+    }
+    return concerns;
+  }
+
+  /**
+   * Notes that a run with noise needs a higher limit.
+   *
+   * @param limit an epsilon as text
+   */
+  RunConsent wanting(RunDefinition run, String limit, LocalDate today) {
+    Entry entry = question(run, today, Set.of(Concern.BUDGET), List.of(limit));
+    return with(run, isDeclined(run) ? entry.with(Answer.NO) : entry);
+  }
+
+  private static Entry question(
+      RunDefinition run, LocalDate day, Set<Concern> concerns, List<String> details) {
+    String preprocessing = PreprocessingConsent.file(run);
+    return new Entry(Answer.OPEN, run.id(), Kind.of(run), day, preprocessing, concerns, details);
+  }
+
+  /** Why the agent stays away from a run that it has seen; empty if nothing keeps it. */
+  public List<Concern> concerns(RunDefinition run, Terms terms) {
+    return entry(run)
+        .filter(entry -> !entry.isAllowed())
+        .map(entry -> entry.open(terms))
+        .orElse(List.of());
+  }
+
+  /** The settings that differ from the defaults; with noise, the limit that the run needs. */
+  public List<String> details(RunDefinition run) {
+    return entry(run).map(Entry::details).orElse(List.of());
+  }
+
+  /** Whether the owner has said yes to this very run. */
+  public boolean isApproved(RunDefinition run) {
+    return answer(run).equals(Optional.of(Answer.YES));
+  }
+
+  boolean allows(RunDefinition run) {
+    return entry(run).filter(Entry::isAllowed).isPresent();
+  }
+
+  boolean isDeclined(RunDefinition run) {
+    return answer(run).equals(Optional.of(Answer.NO));
+  }
+
+  RunConsent withAnswer(RunDefinition run, boolean agrees) {
+    return entry(run)
+        .filter(entry -> !entry.isAllowed()) // another terminal was faster
+        .map(entry -> with(run, entry.with(agrees ? Answer.YES : Answer.NO)))
+        .orElse(this);
+  }
+
+  /** What the owner has said in person, by digest. */
+  Map<String, Answer> answered() {
+    return entries.entrySet().stream()
+        .filter(one -> one.getValue().answer == Answer.YES || one.getValue().answer == Answer.NO)
+        .collect(Collectors.toMap(Map.Entry::getKey, one -> one.getValue().answer));
+  }
+
+  RunConsent without(RunDefinition run) {
+    Map<String, Entry> changed = new LinkedHashMap<>(entries);
+    changed.remove(run.digest());
+    return new RunConsent(changed);
+  }
+
+  private RunConsent with(RunDefinition run, Entry entry) {
+    Map<String, Entry> changed = new LinkedHashMap<>(without(run).entries);
+    changed.put(run.digest(), entry);
+    return new RunConsent(changed);
+  }
+
+  private Optional<Entry> entry(RunDefinition run) {
+    return Optional.ofNullable(entries.get(run.digest()));
+  }
+
+  private Optional<Answer> answer(RunDefinition run) {
+    return entry(run).map(Entry::answer);
+  }
+
+  Stream<String> lines() {
+    return entries.entrySet().stream().map(one -> line(one.getKey(), one.getValue()));
+  }
+
+  private static String line(String digest, Entry entry) {
+    String concerns =
+        entry.concerns.stream().sorted().map(Concern::name).collect(Collectors.joining(","));
+    Stream<Object> fixed =
+        Stream.of(
+            entry.answer, entry.run, entry.kind, entry.day, digest, entry.preprocessing, concerns);
+    return Stream.concat(fixed, entry.details.stream())
+        .map(Object::toString)
+        .collect(Collectors.joining("\t"));
+  }
+
+  /**
+   * @throws IllegalArgumentException if a line is damaged
+   */
+  static RunConsent parse(List<String> lines) {
+    Map<String, Entry> entries = new LinkedHashMap<>();
+    for (String line : lines) {
+      if (!line.matches("([^\t]+\t){3}\\d{4}-\\d\\d-\\d\\d(\t[^\t]*){3,}")) {
+        throw new IllegalArgumentException("repair the line '" + line + "'.");
+      }
+      List<String> fields = List.of(line.split("\t", -1));
+      Set<Concern> concerns = EnumSet.noneOf(Concern.class);
+      Stream.of(fields.get(6).split(","))
+          .filter(name -> !name.isEmpty())
+          .forEach(name -> concerns.add(Concern.valueOf(name)));
+      entries.put(
+          fields.get(4),
+          new Entry(
+              Answer.valueOf(fields.get(0)),
+              fields.get(1),
+              Kind.valueOf(fields.get(2)),
+              LocalDate.parse(fields.get(3)),
+              fields.get(5),
+              concerns,
+              new ArrayList<>(fields.subList(7, fields.size()))));
+    }
+    return new RunConsent(entries);
+  }
+}

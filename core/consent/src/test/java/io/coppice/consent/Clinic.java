@@ -1,0 +1,138 @@
+package io.coppice.consent;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.LocalPartners;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.TrainingDefaults;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Signatures;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** A partner with a table of patients. It keeps nothing in memory, as if it always restarted. */
+final class Clinic {
+
+  private static final KeyPair KEY = Signatures.newKeyPair();
+
+  final PartnerHome home;
+  final List<String> said = new ArrayList<>();
+  LocalDate today = LocalDate.of(2030, 1, 1);
+
+  private final Path table;
+
+  /** The first run fixes the preprocessing, as the operator's file would. */
+  private final Dataset known;
+
+  Clinic(Path directory, String options) throws IOException {
+    home = new PartnerHome("partner-a", Files.createDirectories(directory.resolve("home")));
+    table = directory.resolve("patients.csv");
+    options(options);
+    export(IntStream.range(0, 200), 0);
+    known = data().newest().labelled();
+    home.openNoiseQuestion();
+    Set<Partner> partners =
+        LocalPartners.NAMES.stream()
+            .map(name -> new Partner(name, Signatures.encode(KEY.getPublic())))
+            .collect(Collectors.toSet());
+    consent().remember(PartnerSets.Word.YES, partners);
+  }
+
+  void options(String text) throws IOException {
+    Files.writeString(table.resolveSibling("data.yaml"), text);
+  }
+
+  /**
+   * @param people negative numbers stand for rows without an identifier
+   * @param correction changes a value in every row
+   */
+  void export(IntStream people, int correction) throws IOException {
+    Stream<String> rows =
+        people.mapToObj(
+            i ->
+                "%s,%d.5,%s"
+                    .formatted(
+                        i < 0 ? "" : "P" + i,
+                        Math.floorMod(37 * i, 101) + correction,
+                        i % 3 == 0 ? "ill" : "well"));
+    Files.write(table, Stream.concat(Stream.of("patient,lab,label"), rows).toList());
+  }
+
+  ConsentPolicy consent() {
+    return new ConsentPolicy(home, false, said::add);
+  }
+
+  LocalDataSource data() {
+    return new LocalDataSource(home, table, _ -> {});
+  }
+
+  /** What {@code run start} defines for these data, and these {@code KEY=VALUE} settings. */
+  RunDefinition run(String id, String... settings) {
+    RunDraft given = given(settings);
+    RunDraft draft = DataDefaults.of(given, known, known.proposal().spec());
+    for (Choice choice : TrainingDefaults.of(draft, known, 600, 200)) {
+      draft =
+          TrainingDefaults.isOpen(choice, given)
+              ? draft.orElse(choice.key(), choice.value())
+              : draft;
+    }
+    return define(id, draft);
+  }
+
+  /** The same with {@code --from}. */
+  RunDefinition next(String id, RunDefinition earlier, String... settings) {
+    EarlierRound from = new EarlierRound(earlier.id(), 0, ByteBuffer.allocate(32));
+    RunDraft draft = Continuation.settings(given(settings), earlier, true);
+    return define(
+        id, Continuation.network(draft, earlier, from, Mask.full(earlier.layout()), List.of()));
+  }
+
+  RunDefinition define(String id, RunDraft draft) {
+    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().setRunId(id).build(), 0);
+  }
+
+  static RunDraft given(String... settings) {
+    RunDraft draft = new RunDraft().set("privacy=true").set("agents.expected=3");
+    Stream.of(settings).forEach(draft::set);
+    return draft;
+  }
+
+  /** Lets the agent look at a run, whose link to an earlier one has been verified. */
+  Decision decide(RunDefinition run, String... ended) {
+    LocalDataSource data = data();
+    RunFacts.Start verified = new RunFacts.Start(Optional.of(run), Optional.empty());
+    Decision decision =
+        consent()
+            .decide(
+                run,
+                new RunFacts.Data(
+                    verified,
+                    Optional.of(data.schema()),
+                    Optional.empty(),
+                    Set.of(ended),
+                    data.hasNewPeople(),
+                    today));
+    if (decision instanceof Decision.Join
+        && run.algorithm().trainsNetwork()
+        && run.isComputable()) {
+      var _ = data.samplesFor(run).fit(run); // it remembers who was used
+    }
+    return decision;
+  }
+}

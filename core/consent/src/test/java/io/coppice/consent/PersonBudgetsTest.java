@@ -1,0 +1,153 @@
+package io.coppice.consent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.schemas.KeeperKeys;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The budget of each person, checked against the test's own books. */
+class PersonBudgetsTest {
+
+  private static final String QUARTER = "privacy.epsilon=3.5";
+
+  private Clinic clinic;
+
+  /** The square of mu that each row of the export has really spent. */
+  private final Map<Integer, Double> spent = new HashMap<>();
+
+  private int[] exported = IntStream.range(0, 200).toArray();
+
+  @BeforeEach
+  void join(@TempDir Path directory) throws IOException {
+    clinic = new Clinic(directory, "identifier: patient");
+  }
+
+  private void export(IntStream people, int correction) throws IOException {
+    exported = people.toArray();
+    clinic.export(IntStream.of(exported), correction);
+  }
+
+  /** The people who add something to a run's sums. */
+  private Set<Integer> used(RunDefinition run, String... ended) {
+    clinic.decide(run, ended).enforce();
+    Dataset data =
+        clinic
+            .data()
+            .samplesFor(run)
+            .choosing(all -> clinic.consent().withinBudgets(run, all))
+            .fit(run)
+            .train();
+    assertThat(data.size()).as("all are computed").isEqualTo(exported.length);
+    return IntStream.range(0, data.size())
+        .filter(data::isKnown)
+        .mapToObj(i -> exported[i])
+        .collect(Collectors.toSet());
+  }
+
+  private Decision send(RunDefinition run, int round, int keeperKey) {
+    KeeperKeys key = new KeeperKeys(ByteBuffer.allocate(4).putInt(0, keeperKey), null, null);
+    var keepers = run.keepers().stream().collect(Collectors.toMap(name -> name, _ -> key));
+    return clinic.consent().decide(run, new RunFacts.Update(round, keepers));
+  }
+
+  private Set<Integer> train(RunDefinition run) {
+    Set<Integer> people = used(run);
+    send(run, 0, 1).enforce();
+    assertThat(used(run)).as("after a restart").isEqualTo(people);
+    send(run, run.lastRound(), 1).enforce();
+    double cost = GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon());
+    people.forEach(person -> spent.merge(person, cost, Double::sum));
+    assertThat(spent.values()).allMatch(all -> all <= GaussianAccountant.muSquared(8) * 1.000001);
+    return people;
+  }
+
+  @Test
+  void twelveMonthsNeedNoAnswerAndExceedNobodysBudget() throws IOException {
+    for (int month = 0; month <= 12; month++) {
+      boolean isAway = month >= 2 && month < 9; // person 7 is erased, and comes back
+      export(IntStream.range(0, 4000 + 500 * month).filter(i -> i != 7 || !isAway), month);
+      Set<Integer> people = train(clinic.run("month-" + month, QUARTER));
+      assertThat(people.contains(7)).isEqualTo(Set.of(0, 1, 9, 10).contains(month));
+      assertThat(people.stream().filter(i -> i != 7))
+          .hasSize(month < 4 ? 3999 + 500 * month : 2000);
+    }
+    assertThat(clinic.said)
+        .contains(
+            "Run month-12 uses 2,000 of your 10,000 people; the others have spent their budget. The operator does not learn that.");
+    assertThat(clinic.consent().noiseTerms(Set.of(), true).spent()).isZero();
+  }
+
+  @Test
+  void aGuessedColumnKeepsOneBudgetForAll() throws IOException {
+    for (String options : List.of("", "together: patient")) {
+      clinic.options(options);
+      train(clinic.run("a" + options.length(), QUARTER));
+      train(clinic.run("b" + options.length(), QUARTER));
+    }
+    export(IntStream.range(200, 400), 0);
+    assertThat(clinic.decide(clinic.run("fifth", QUARTER))).isInstanceOf(Decision.Ask.class);
+    clinic.options("identifier: patient");
+    assertThat(clinic.decide(clinic.run("fifth", QUARTER)))
+        .as("nobody knows who was in the earlier runs")
+        .isInstanceOf(Decision.Ask.class);
+  }
+
+  @Test
+  void rowsWithoutAnIdentifierStayOut() throws IOException {
+    export(IntStream.range(-3, 200), 0);
+    assertThat(train(clinic.run("r", QUARTER))).hasSize(200).allMatch(person -> person >= 0);
+    assertThat(clinic.said).anyMatch(line -> line.contains("3 samples without an identifier"));
+  }
+
+  @Test
+  void aLostFileOrADroppedDeclarationRenewsNoBudget() throws IOException {
+    train(clinic.run("all", "privacy.epsilon=8"));
+    try (Stream<Path> files = Files.list(clinic.home.directory())) {
+      Files.delete(files.filter(file -> file.toString().contains(".people")).findAny().get());
+    }
+    RunDefinition more = clinic.run("more", QUARTER);
+    assertThat(used(more)).isEmpty();
+    clinic.options("");
+    assertThat(used(more)).isEmpty();
+    assertThat(clinic.decide(clinic.run("other", QUARTER))).isInstanceOf(Decision.Ask.class);
+  }
+
+  @Test
+  void anOperatorCanNeitherReplayARunNorContinueAnEndedOne() throws IOException {
+    RunDefinition first = clinic.run("first", "privacy.epsilon=8");
+    train(first);
+    export(IntStream.range(0, 300), 0);
+    RunDefinition second = clinic.run("second", "privacy.epsilon=8");
+    assertThat(used(second)).hasSize(100);
+    assertThat(send(first, 0, 2).objection()).as("other keys of the keepers").isPresent();
+
+    RunDefinition third = clinic.run("third", "privacy.epsilon=8");
+    assertThat(used(third)).as("two runs at once").isEmpty();
+    assertThat(used(third, "second")).as("an unused run is refunded").hasSize(100);
+    assertThat(send(second, 0, 1).objection()).isPresent();
+  }
+
+  @Test
+  void renewedPseudonymsGetAWarning() throws IOException {
+    train(clinic.run("first", QUARTER));
+    export(IntStream.range(1000, 1200), 0);
+    used(clinic.run("second", QUARTER));
+    assertThat(clinic.said).anyMatch(line -> line.startsWith("Warning: no patient in your data"));
+  }
+}

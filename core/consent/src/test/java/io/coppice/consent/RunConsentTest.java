@@ -1,0 +1,185 @@
+package io.coppice.consent;
+
+import static io.coppice.consent.RunConsent.Concern.BUDGET;
+import static io.coppice.consent.RunConsent.Concern.BURST;
+import static io.coppice.consent.RunConsent.Concern.FRESH_START;
+import static io.coppice.consent.RunConsent.Concern.NO_NOISE;
+import static io.coppice.consent.RunConsent.Concern.SETTINGS;
+import static io.coppice.consent.RunConsent.Concern.WEIGHTS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.relay.NoiseTerms;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Which runs an owner is asked about. */
+class RunConsentTest {
+
+  private Clinic clinic;
+
+  @BeforeEach
+  void join(@TempDir Path directory) throws IOException {
+    clinic = new Clinic(directory, "");
+  }
+
+  /** None if the agent takes part. A second terminal must find the same question. */
+  private List<RunConsent.Concern> question(RunDefinition run) {
+    Decision decision = clinic.decide(run);
+    ConsentState state = clinic.consent().state();
+    List<RunConsent.Concern> concerns = state.runs().concerns(run, state.terms());
+    assertThat(decision)
+        .isInstanceOf(concerns.isEmpty() ? Decision.Join.class : Decision.Ask.class);
+    assertThat(clinic.consent().decide(run, new RunFacts.Review()).objection())
+        .isEqualTo(decision.objection());
+    return concerns;
+  }
+
+  private void agree(RunDefinition run) {
+    clinic.consent().rememberRun(run, true);
+    assertThat(question(run)).isEmpty();
+  }
+
+  @Test
+  void aTableNeedsNoiseUntilItsOwnerSaysOtherwise() {
+    RunDefinition bare = clinic.run("bare");
+    assertThat(clinic.home.noise()).isEqualTo(NoiseTerms.Need.UNANSWERED);
+    assertThat(question(bare)).containsExactly(NO_NOISE);
+    assertThat(clinic.consent().hasAgreedTo(bare)).isFalse();
+    clinic.home.rememberNoise(false);
+    assertThat(question(bare)).isEmpty();
+    clinic.home.rememberNoise(true);
+    assertThat(question(bare)).containsExactly(NO_NOISE);
+    assertThat(question(clinic.run("noisy", "privacy.epsilon=8"))).isEmpty();
+  }
+
+  @Test
+  void anEarlierDemandForNoiseSurvivesANewLimit(@TempDir Path directory) {
+    PartnerHome old = new PartnerHome("a", directory);
+    old.write("max-epsilon", "8 always\n");
+    old.rememberLimit("12");
+    assertThat(old.limit()).contains(new Budget.Limit(12, true));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "model.network=mlp",
+        "training.batch=5000",
+        "training.local-steps=3",
+        "training.learning-rate=0.001",
+        "training.learning-rate-decay=0.5",
+        "training.server-learning-rate=0.001",
+        "training.weight-decay=0.5",
+        "privacy.range=100",
+        "rounds=1000",
+        "pruning.policy=prunefl",
+        "pruning.target-cost=0.9",
+        "encoding.bits=0"
+      })
+  void onlyTheDefaultsNeedNoQuestion(String setting) {
+    clinic.home.rememberNoise(false);
+    RunDefinition probe = clinic.run("probe", setting);
+    assertThat(question(probe)).containsExactly(SETTINGS);
+    assertThat(clinic.consent().state().runs().details(probe)).contains(setting.replace('=', ' '));
+
+    clinic.consent().rememberRun(probe, false);
+    assertThat(clinic.decide(probe).objection().orElseThrow().reason())
+        .isEqualTo(AbsenceReason.CONSENT);
+    assertThat(clinic.consent().hasAgreedTo(probe)).isFalse();
+    agree(probe);
+  }
+
+  @Test
+  void aYesCoversOneFreshStartAndItsSeries() {
+    clinic.home.rememberNoise(false);
+    RunDefinition first = clinic.run("first", "rounds=20");
+    assertThat(question(first)).containsExactly(SETTINGS);
+    agree(first);
+    assertThat(question(clinic.next("second", first))).isEmpty();
+    clinic.today = clinic.today.plusMonths(1);
+    assertThat(question(clinic.next("longer", first, "rounds=21"))).containsExactly(SETTINGS);
+    assertThat(question(clinic.run("again", "rounds=20"))).containsExactly(SETTINGS, FRESH_START);
+    assertThat(question(clinic.run("usual", "seed=1"))).containsExactly(FRESH_START);
+  }
+
+  @Test
+  void theOperatorsWeightsNeedAYesOrTrust() {
+    clinic.home.rememberNoise(false);
+    RunDefinition seeded = clinic.run("own");
+    TrainingRun crafted = TrainingRun.newBuilder(seeded.definition()).build();
+    crafted.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    RunDefinition own = RunDefinition.of(crafted, 0);
+    assertThat(question(own)).contains(WEIGHTS);
+    clinic.home.rememberTrust(true);
+    assertThat(question(own)).isEmpty();
+    clinic.home.rememberNoise(true);
+    assertThat(question(clinic.run("trusted", "rounds=9"))).containsExactly(NO_NOISE);
+  }
+
+  @Test
+  void aWeeklySeriesNeedsNoQuestionButABurstDoes() throws IOException {
+    clinic.home.rememberNoise(false);
+    RunDefinition run = clinic.run("week-0");
+    for (int week = 1; week < 6; week++) {
+      assertThat(question(run)).isEmpty();
+      clinic.today = clinic.today.plusWeeks(1);
+      run = clinic.next("week-" + week, run);
+    }
+    assertThat(question(run)).isEmpty();
+    RunDefinition burst = clinic.next("burst", run);
+    assertThat(question(burst)).containsExactly(BURST);
+    clinic.export(IntStream.range(0, 249), 0);
+    assertThat(question(burst)).containsExactly(BURST);
+    clinic.export(IntStream.range(0, 250), 0);
+    assertThat(question(burst)).isEmpty();
+    assertThat(question(clinic.next("one-more", burst))).containsExactly(BURST);
+  }
+
+  @Test
+  void anExceptionForStatisticsCoversOneTrainingWithTheDefaults() {
+    StatisticsQuery query = new StatisticsQuery(clinic.run("any").dataSpec().withoutRamps());
+    RunDefinition statistics = clinic.define("a-statistics", Clinic.given().statistics(query));
+    assertThat(question(statistics)).containsExactly(NO_NOISE);
+    agree(statistics);
+    assertThat(question(clinic.run("probe", "training.batch=5000"))).containsExactly(SETTINGS);
+    RunDefinition first = clinic.run("a");
+    assertThat(question(first)).isEmpty();
+    assertThat(question(clinic.run("b"))).containsExactly(NO_NOISE, FRESH_START);
+    assertThat(question(clinic.next("a-2", first))).containsExactly(NO_NOISE);
+    assertThat(question(first)).as("after a restart").isEmpty();
+  }
+
+  @Test
+  void aRunBeyondTheBudgetAsksForTheLimitThatItNeeds() {
+    assertThat(question(clinic.run("first", "privacy.epsilon=8"))).isEmpty();
+    RunDefinition second = clinic.run("second", "privacy.epsilon=8");
+    assertThat(question(second)).containsExactly(BUDGET);
+    assertThat(clinic.consent().state().runs().details(second)).containsExactly("12.3");
+    clinic.consent().rememberRun(second, false);
+    assertThat(clinic.decide(second).objection().orElseThrow().reason())
+        .isEqualTo(AbsenceReason.BUDGET);
+    clinic.home.rememberLimit("12.3");
+    assertThat(question(second)).isEmpty();
+    assertThat(clinic.home.noise()).isNotEqualTo(NoiseTerms.Need.OPTIONAL);
+  }
+
+  @Test
+  void aDamagedFileAllowsNothing() {
+    clinic.home.write("runs.txt", "YES\tprobe\n");
+    assertThatThrownBy(() -> clinic.decide(clinic.run("probe")))
+        .hasMessageContaining("runs.txt is damaged");
+  }
+}

@@ -1,0 +1,239 @@
+package io.coppice.host;
+
+import static io.coppice.run.privacy.GaussianAccountant.DELTA;
+import static io.coppice.run.privacy.GaussianAccountant.epsilon;
+import static io.coppice.run.privacy.GaussianAccountant.muSquared;
+
+import io.coppice.learning.data.Notation;
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.relay.NoiseTerms;
+import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.Shell;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.Failures;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Chooses {@code privacy.epsilon} from what the partners require and have left. It never plans to
+ * spend more than half of a budget on one run; only the operator's {@code --epsilon} does that.
+ *
+ * @param partners the terms of those who have told theirs, by name
+ * @param keepers how many add noise
+ * @param command what the operator has typed after {@code coppice}, for the ways on
+ * @param withoutNoise the same for a run without noise, which cannot continue one with noise
+ */
+record NoiseChoice(
+    Map<String, NoiseTerms> partners,
+    int keepers,
+    List<String> command,
+    List<String> withoutNoise) {
+
+  /** Epsilon where no partner has a lower limit. */
+  private static final double USUAL_LIMIT = 8;
+
+  private static final double LEAST_EPSILON = 0.5;
+
+  /**
+   * People per deviation of the noise from which a model is useful, and from which it loses little.
+   * Both are estimates from simulations on four tables.
+   */
+  private static final double USEFUL = 450;
+
+  private static final double AMPLE = 2000;
+
+  /**
+   * A copy of a draft with an epsilon, if a partner requires one and the operator has given none.
+   *
+   * @param people in the data of all partners, if the operator knows that
+   * @param inherited the epsilon of the run that this one continues
+   * @throws UserError with the ways on, if no run with noise would be useful or affordable
+   */
+  RunDraft applyTo(
+      RunDraft draft, Optional<Integer> people, OptionalDouble inherited, Consumer<String> notes) {
+    List<String> requiring = names(terms -> terms.need() != Need.OPTIONAL);
+    if (draft.text(Settings.EPSILON).isPresent() || !draft.isPrivate()) {
+      if (draft.isPrivate() && !draft.hasDifferentialPrivacy() && !requiring.isEmpty()) {
+        notes.accept(
+            "The owners of %s require differential privacy, so each is asked for an exception."
+                .formatted(listed(requiring)));
+      }
+      draft
+          .text(Settings.EPSILON)
+          .filter(text -> text.matches("\\d+(\\.\\d+)?") && Double.parseDouble(text) > 0)
+          .flatMap(text -> people.flatMap(count -> tooFew(count, Double.parseDouble(text))))
+          .ifPresent(why -> notes.accept("Warning: " + why));
+      return draft;
+    }
+    List<String> unanswered = names(terms -> terms.need() == Need.UNANSWERED);
+    if (!unanswered.isEmpty()) {
+      throw UserError.failed(
+          "The owners of %s have not said whether runs need differential privacy: ask them to run"
+              + " 'coppice join' in a terminal, then repeat this command.",
+          listed(unanswered));
+    }
+    if (requiring.isEmpty() && inherited.isEmpty()) {
+      return draft;
+    }
+    double epsilon = inherited.orElseGet(() -> forPeople(people));
+    if (runsLeft(epsilon) < 1) {
+      throw stop(
+          "The privacy budget of %s does not allow a run with epsilon %s."
+              .formatted(listed(names(terms -> runsLeft(terms, epsilon) < 1)), text(epsilon)),
+          epsilon);
+    }
+    if (inherited.isPresent()) {
+      return draft;
+    }
+    people.ifPresent(count -> checkPeople(count, epsilon));
+    notes.accept(
+        "The run has differential privacy, because %s %s it. Epsilon %s suits about %s people or more."
+            .formatted(
+                listed(requiring),
+                requiring.size() == 1 ? "requires" : "require",
+                text(epsilon),
+                Figures.count(leastPeople(USEFUL, epsilon))));
+    return draft.orElse("privacy", "true").option("--epsilon", Settings.EPSILON, text(epsilon));
+  }
+
+  /** A quarter of the smallest budget, or half of it for few people. */
+  private double forPeople(Optional<Integer> people) {
+    double quarter = Math.max(LEAST_EPSILON, epsilonOf(muSquared(smallestLimit()) / 4));
+    double half = Math.max(LEAST_EPSILON, epsilonOf(muSquared(smallestLimit()) / 2));
+    boolean areFew = people.filter(count -> count < leastPeople(AMPLE, quarter)).isPresent();
+    return areFew && runsLeft(half) >= 1 ? half : quarter;
+  }
+
+  /**
+   * @throws UserError with the ways on, if the noise would drown so few people
+   */
+  void checkPeople(long people, double epsilon) {
+    Failures.throwIf(tooFew(people, epsilon), why -> stop(why, epsilon));
+  }
+
+  private Optional<String> tooFew(long people, double epsilon) {
+    long least = leastPeople(USEFUL, epsilon);
+    return Optional.of(
+            "About %s people are too few for a useful model with epsilon %s, which needs about %s."
+                .formatted(Figures.count(people), text(epsilon), Figures.count(least)))
+        .filter(_ -> people < least);
+  }
+
+  /** Rounded to two digits, because it is an estimate. */
+  private long leastPeople(double perDeviation, double epsilon) {
+    double people = perDeviation * Math.sqrt(keepers / muSquared(epsilon));
+    return Math.round(Double.parseDouble(Notation.plain(people, 2)));
+  }
+
+  private UserError stop(String why, double wanted) {
+    double rest = Math.min(USUAL_LIMIT, epsilonOf(left()));
+    List<String> lines = new ArrayList<>(List.of(why + " No training was started. The ways on:"));
+    if (rest >= LEAST_EPSILON) {
+      lines.add(
+          "* With noise, and all of the remaining budget. That suits about %s people or more:"
+              .formatted(Figures.count(leastPeople(USEFUL, rest))));
+      lines.add("    " + line(command, text(rest)));
+    }
+    if (rest < wanted) {
+      lines.add("* With noise, beyond the budget. Each owner is asked to raise its limit:");
+      lines.add("    " + line(command, text(wanted)));
+    }
+    lines.add(
+        "* Without noise. Readers of the log may then rebuild rows, so each owner who requires"
+            + " noise is asked:");
+    lines.add("    " + line(withoutNoise, "none"));
+    return UserError.failed("%s", String.join(System.lineSeparator(), lines));
+  }
+
+  private static String line(List<String> words, String epsilon) {
+    return Stream.concat(words.stream(), Stream.of("--epsilon", epsilon))
+        .map(Shell::quoted)
+        .collect(Collectors.joining(" ", Shell.coppice() + " ", ""));
+  }
+
+  /** The same terms after a run that every partner has paid, such as statistics. */
+  NoiseChoice after(double muSquared) {
+    Map<String, NoiseTerms> later = new TreeMap<>(partners);
+    later.replaceAll(
+        (_, own) ->
+            new NoiseTerms(own.need(), own.limit(), own.spent() + muSquared, own.isPerPerson()));
+    return new NoiseChoice(later, keepers, command, withoutNoise);
+  }
+
+  /** How many runs with an epsilon the partners' budgets allow, in a sentence. */
+  String allowance(double epsilon) {
+    long runs = runsLeft(epsilon);
+    if (partners.isEmpty()) {
+      return "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one."
+          .formatted(Figures.count((long) (muSquared(USUAL_LIMIT) / muSquared(epsilon)), "run"));
+    }
+    if (runs < 1) {
+      return "This run exceeds the privacy budget of %s. Each owner is asked to raise its limit."
+          .formatted(listed(names(terms -> runsLeft(terms, epsilon) < 1)));
+    }
+    if (runs == Long.MAX_VALUE) {
+      return "No partner limits epsilon over all runs.";
+    }
+    boolean arePerPerson = names(terms -> !terms.isPerPerson()).isEmpty();
+    return arePerPerson
+        ? "Each person can be in %s like this one. New people bring a budget of their own."
+            .formatted(Figures.count(runs, "run"))
+        : "The partners' privacy budgets allow %s like this one, including it."
+            .formatted(Figures.count(runs, "run"));
+  }
+
+  private long runsLeft(double epsilon) {
+    return (long) (left() / muSquared(epsilon));
+  }
+
+  private static long runsLeft(NoiseTerms terms, double epsilon) {
+    return (long) (left(terms) / muSquared(epsilon));
+  }
+
+  /** The square of mu that all partners can still afford. */
+  private double left() {
+    return partners.values().stream()
+        .mapToDouble(NoiseChoice::left)
+        .min()
+        .orElse(Double.POSITIVE_INFINITY);
+  }
+
+  private static double left(NoiseTerms terms) {
+    return Double.isFinite(terms.limit())
+        ? Math.max(0, muSquared(terms.limit()) * (1 + 1e-10) - terms.spent())
+        : terms.limit();
+  }
+
+  private double smallestLimit() {
+    return partners.values().stream().mapToDouble(NoiseTerms::limit).reduce(USUAL_LIMIT, Math::min);
+  }
+
+  /** Rounded down to a tenth. */
+  private static double epsilonOf(double muSquared) {
+    return Double.isFinite(muSquared)
+        ? Math.floor(10 * epsilon(muSquared, DELTA) + 1e-9) / 10
+        : muSquared;
+  }
+
+  private List<String> names(Predicate<NoiseTerms> which) {
+    return partners.keySet().stream().filter(name -> which.test(partners.get(name))).toList();
+  }
+
+  private static String listed(List<String> names) {
+    return Figures.list(names, 10);
+  }
+
+  private static String text(double epsilon) {
+    return Notation.plain(epsilon, 3);
+  }
+}

@@ -1,0 +1,87 @@
+package io.coppice.host;
+
+import static io.coppice.run.privacy.GaussianAccountant.muSquared;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.run.draft.RunDraft;
+import io.coppice.run.relay.NoiseTerms;
+import io.coppice.run.relay.NoiseTerms.Need;
+import io.coppice.run.settings.Settings;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class NoiseChoiceTest {
+
+  private final Map<String, NoiseTerms> terms =
+      new TreeMap<>(
+          Map.of("plant", new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true)));
+  private final List<String> notes = new ArrayList<>();
+  private final RunDraft draft = new RunDraft().orElse("privacy", "true");
+
+  private void clinic(Need need, double limit, double spent) {
+    terms.put("clinic", NoiseTerms.parse(new NoiseTerms(need, limit, spent, false).text()).get());
+  }
+
+  private NoiseChoice choice() {
+    return new NoiseChoice(terms, 3, List.of("run", "start", "my file"), List.of("run", "start"));
+  }
+
+  private String epsilon(Integer people) {
+    return choice()
+        .applyTo(draft, Optional.ofNullable(people), OptionalDouble.empty(), notes::add)
+        .text(Settings.EPSILON)
+        .orElse("no noise");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"8, , 3.5, 4", "8, 5000, 3.5, 4", "8, 1000, 5.2, 2", "4, , 1.8, 4", "20, , 3.5, 17"})
+  void oneOwnerDecidesAndNoRunTakesTheWholeBudget(
+      double limit, Integer people, String epsilon, int runs) {
+    assertThat(epsilon(people)).isEqualTo("no noise");
+    clinic(Need.REQUIRED, limit, 0);
+    assertThat(epsilon(people)).isEqualTo(epsilon);
+    assertThat(notes).singleElement().asString().contains("because clinic requires it");
+    assertThat(choice().allowance(Double.parseDouble(epsilon))).contains(runs + " runs");
+  }
+
+  @Test
+  void tooFewPeopleStartNothing() {
+    clinic(Need.REQUIRED, 8, 0);
+    assertThatThrownBy(() -> epsilon(450))
+        .hasMessageContainingAll(
+            "About 450 people are too few",
+            "run start 'my file' --epsilon 8",
+            "run start --epsilon none");
+  }
+
+  @Test
+  void aSpentBudgetStartsNothingUnlessTheOperatorInsists() {
+    clinic(Need.REQUIRED, 8, 3 * muSquared(3.5));
+    assertThat(epsilon(1000)).isEqualTo("3.5");
+    clinic(Need.REQUIRED, 8, muSquared(8));
+    assertThatThrownBy(() -> epsilon(null))
+        .hasMessageContainingAll(
+            "The privacy budget of clinic", "raise its limit", "--epsilon 3.5", "--epsilon none")
+        .hasMessageNotContaining("remaining budget");
+    assertThatThrownBy(
+            () -> choice().applyTo(draft, Optional.empty(), OptionalDouble.of(2), notes::add))
+        .hasMessageContaining("--epsilon 2");
+    draft.set("privacy.epsilon=2");
+    assertThat(epsilon(null)).isEqualTo("2");
+    assertThat(choice().allowance(2)).contains("exceeds the privacy budget of clinic");
+  }
+
+  @Test
+  void anOpenQuestionIsNeverGuessed() {
+    clinic(Need.UNANSWERED, 8, 0);
+    assertThatThrownBy(() -> epsilon(null)).hasMessageContaining("The owners of clinic have not");
+  }
+}
