@@ -6,6 +6,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.relay.Coalition;
@@ -13,6 +14,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.NoiseDefaults;
 import io.coppice.run.draft.Recipe;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
@@ -280,6 +282,10 @@ public final class RunStarter {
     DataDefaults.checkCanPublish("--data", own);
     notes.addAll(own.notes());
     notes.addAll(proposal.notes());
+    Optional<DataSpec> question = NoiseDefaults.question(draft, own, proposal.spec(), notes::add);
+    if (question.isPresent()) {
+      return suitWithNoise(draft, alone, id, own, question.get());
+    }
     Optional<StatisticsQuery> query =
         DataDefaults.statistics(draft, own, proposal.spec(), notes::add);
     if (query.isEmpty() || options.dryRun()) {
@@ -316,6 +322,34 @@ public final class RunStarter {
     }
   }
 
+  /**
+   * @param alone the draft as the operator's table suits it
+   */
+  private RunDraft suitWithNoise(
+      RunDraft draft, RunDraft alone, String id, Dataset own, DataSpec question)
+      throws IOException, InterruptedException {
+    alone.complete(); // finds mistakes before any budget is spent
+    if (options.dryRun()) {
+      notes.add("A real start takes knots and class shares from noisy histograms of all agents.");
+      return NoiseDefaults.afterHistograms(alone);
+    }
+    TrainingRun.Builder wanted = NoiseDefaults.histograms(draft, question).complete();
+    cluster.createTopics(sizing);
+    notes.forEach(out::println);
+    notes.clear();
+    try {
+      NoisyHistograms.Result found =
+          new StatisticsRun(Log.of(cluster.config()), out).histogramsBefore(id, wanted, lostIds());
+      notes.addAll(found.proposal().notes());
+      choices = NoiseDefaults.counted(choices, draft, found);
+      return NoiseDefaults.afterHistograms(
+          withChoices(DataDefaults.of(draft, own, found.proposal().spec())));
+    } catch (UserError e) { // some agents may have paid for the histograms all the same
+      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      return NoiseDefaults.afterHistograms(alone);
+    }
+  }
+
   private RunDraft suit(RunDraft draft, Dataset own, DataSpec proposed, int samples, int ofAgent) {
     RunDraft suited = DataDefaults.of(draft, own, proposed);
     if (TrainingDefaults.exist(own, samples)) {
@@ -323,9 +357,14 @@ public final class RunStarter {
           TrainingDefaults.of(suited, own, samples, ofAgent).stream()
               .filter(choice -> TrainingDefaults.isOpen(choice, draft))
               .toList();
-      for (Choice choice : choices) {
-        suited = suited.orElse(choice.key(), choice.value());
-      }
+    }
+    return withChoices(suited);
+  }
+
+  private RunDraft withChoices(RunDraft draft) {
+    RunDraft suited = draft;
+    for (Choice choice : choices) {
+      suited = suited.orElse(choice.key(), choice.value());
     }
     return suited;
   }

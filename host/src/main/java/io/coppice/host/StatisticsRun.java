@@ -4,6 +4,7 @@ import io.coppice.audit.VerifiedStatistics;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.relay.Coalition;
@@ -72,6 +73,22 @@ public record StatisticsRun(Log log, PrintWriter out) {
    */
   TableStatistics before(String training, TrainingRun.Builder wanted, Set<String> lost)
       throws InterruptedException {
+    return statistics(findOrDefine(training, wanted, lost));
+  }
+
+  /** The same with noise. */
+  NoisyHistograms.Result histogramsBefore(
+      String training, TrainingRun.Builder wanted, Set<String> lost) throws InterruptedException {
+    RunDefinition run = findOrDefine(training, wanted, lost);
+    String agents = await(run);
+    NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
+    out.printf(
+        "The noisy histograms are verified: about %,d people of %s.%n", found.people(), agents);
+    return found;
+  }
+
+  private RunDefinition findOrDefine(String training, TrainingRun.Builder wanted, Set<String> lost)
+      throws InterruptedException {
     List<RunDefinition> all = log.runs();
     Set<String> ids = all.stream().map(RunDefinition::id).collect(Collectors.toSet());
     for (RunDefinition run : all.reversed()) {
@@ -83,7 +100,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
               .build()
               .equals(run.definition())
           && log.state(run).lastRound() == run.lastRound()) {
-        return await(run);
+        return run;
       }
     }
     if (ids.contains(training)) {
@@ -93,7 +110,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
     for (int attempt = 2; ids.contains(id) || lost.contains(id); attempt++) {
       id = Statistics.idBefore(training) + "-" + attempt;
     }
-    return start(wanted.setRunId(id));
+    return define(wanted.setRunId(id));
   }
 
   /**
@@ -102,25 +119,33 @@ public record StatisticsRun(Log log, PrintWriter out) {
    * @throws UserError if an agent stays away; the run is then finished
    */
   public TableStatistics start(TrainingRun.Builder wanted) throws InterruptedException {
+    return statistics(define(wanted));
+  }
+
+  private RunDefinition define(TrainingRun.Builder wanted) throws InterruptedException {
     TrainingRun run = wanted.setCreatedAt(Instant.now()).build();
     if (log.find(Optional.of(run.getRunId())).isPresent()) {
       throw UserError.badInput("Run %s already exists: choose another id.", run.getRunId());
     }
-    return await(log.define(run));
+    return log.define(run);
   }
 
-  private TableStatistics await(RunDefinition run) throws InterruptedException {
+  private TableStatistics statistics(RunDefinition run) throws InterruptedException {
+    String agents = await(run);
+    TableStatistics found = VerifiedStatistics.of(log, run);
+    out.printf(
+        "The statistics are verified: %s of %s.%n", Figures.count(found.rows(), "row"), agents);
+    return found;
+  }
+
+  /** Returns who has contributed, such as "3 agents". */
+  private String await(RunDefinition run) throws InterruptedException {
     out.printf("Run %s asks all agents for statistics. This command waits for them.%n", run.id());
     try (RunView view = new RunView(log, run)) {
       awaitEnd(view.readHistory());
-      TableStatistics found = VerifiedStatistics.of(log, run);
-      out.printf(
-          "The statistics are verified: %s of %s.%n",
-          Figures.count(found.rows(), "row"),
-          view.round(0)
-              .map(round -> Figures.count(round.contributors(), "agent"))
-              .orElse("the agents"));
-      return found;
+      return view.round(0)
+          .map(round -> Figures.count(round.contributors(), "agent"))
+          .orElse("the agents");
     }
   }
 

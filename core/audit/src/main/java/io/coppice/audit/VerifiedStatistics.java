@@ -1,11 +1,13 @@
 package io.coppice.audit;
 
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
@@ -32,6 +34,12 @@ public final class VerifiedStatistics {
    */
   public static TableStatistics of(Log log, RunDefinition run) throws InterruptedException {
     return read(log, run, last -> Statistics.read(run, SumAlgorithm.totals(run, last)));
+  }
+
+  /** The same for a run of noisy histograms. */
+  public static NoisyHistograms.Result histograms(Log log, RunDefinition run)
+      throws InterruptedException {
+    return read(log, run, last -> Histograms.read(run, SumAlgorithm.totals(run, last)));
   }
 
   /** The preprocessing that a run of any algorithm has found. Fails like {@link #of}. */

@@ -379,10 +379,11 @@ public final class ConsentRules {
         shortDigest());
   }
 
-  /** Counts have no noise, even if the training after them has. */
+  /** Counts may lack noise, even if the training after them has it. */
   private Optional<Decision> namedCounts() {
     return refuseIf(
         run.countsRawValues()
+            && !run.hasDifferentialPrivacy()
             && terms.countingRuns().filter(named -> !named.contains(run.id())).isPresent(),
         AbsenceReason.CONSENT,
         "Run %s asks for statistics without noise; to allow that, add it to --run.",
@@ -402,7 +403,7 @@ public final class ConsentRules {
 
   private Optional<Decision> usualPreprocessing(ExpectedSchema schema) {
     List<String> differences =
-        run.countsRawValues()
+        run.countsRawValues() && !run.hasDifferentialPrivacy()
             ? schema.differencesOfStatistics(run.dataSpec())
             : schema.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
     return refuseIf(

@@ -83,7 +83,8 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
         && text(file(statistics.get())).containsAll(schema.differencesAfterStatistics(spec))) {
       return with(run, Answer.FIRST, List.of(origin(statistics.get())));
     }
-    boolean counts = run.countsRawValues();
+    // Noisy histograms read a table as training does.
+    boolean counts = run.countsRawValues() && !run.hasDifferentialPrivacy();
     List<String> differences =
         counts ? schema.differencesOfStatistics(spec) : schema.differences(spec, true);
     boolean isFirst =

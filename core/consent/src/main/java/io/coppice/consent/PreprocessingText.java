@@ -28,10 +28,14 @@ final class PreprocessingText {
 
   static Stream<String> of(RunDefinition run) {
     DataSpec spec = run.dataSpec();
-    if (run.countsRawValues()) {
+    if (run.countsRawValues() && !run.hasDifferentialPrivacy()) {
       return of(spec);
     }
     List<String> lines = new ArrayList<>();
+    if (run.countsRawValues()) {
+      lines.add("statistics: histograms of all partners together, with noise");
+      lines.add("training: may take one set of knots from them, without another question");
+    }
     lines.add(
         "label"
             + spec.label().map(name -> " " + name).orElse("")
@@ -174,8 +178,11 @@ final class PreprocessingText {
     }
     if (run.countsRawValues()) {
       return Stream.of(
-          "Run %s counts your rows for statistics, in groups of at least five people (%s)."
-              .formatted(run.id(), file));
+          "Run %s counts your rows for statistics, %s (%s)."
+              .formatted(
+                  run.id(),
+                  run.hasDifferentialPrivacy() ? "with noise" : "in groups of at least five people",
+                  file));
     }
     return Stream.concat(
         schema.differences(run.dataSpec(), true).stream()

@@ -48,6 +48,11 @@ public interface Algorithm {
     return false;
   }
 
+  /** Whether class weights shift the logits as theory says, so that offsets can undo them. */
+  default boolean followsClassWeights() {
+    return true;
+  }
+
   /**
    * The tensors of the state.
    *

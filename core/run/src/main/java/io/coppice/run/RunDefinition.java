@@ -327,11 +327,11 @@ public record RunDefinition(
 
   /**
    * What to subtract from each class's logit before it is a probability; empty without class
-   * weights. Also empty with noise, where clipping has already undone most of the weights.
+   * weights. Also empty where clipping has already undone most of the weights.
    */
   public List<Double> logitOffsets() {
     return definition.getTraining().getClassWeights()
-            && !hasDifferentialPrivacy()
+            && algorithm().followsClassWeights()
             && definition.getData().getShares().size() == definition.getArchitecture().getClasses()
         ? loss().offsets(classWeights(), definition.getData().getShares())
         : List.of();

@@ -16,7 +16,6 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.user.CoppiceVersion;
@@ -175,7 +174,7 @@ public final class ResultCommand extends Subcommand {
     return RunView.of(
             open.log(),
             open.log().runs().stream()
-                .filter(run -> runId == null ? !Statistics.isOf(run) : run.id().equals(runId))
+                .filter(run -> runId == null ? !run.countsRawValues() : run.id().equals(runId))
                 .toList())
         .stream()
         .filter(view -> view.finished().isPresent())

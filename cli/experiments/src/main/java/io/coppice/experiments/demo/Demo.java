@@ -3,6 +3,7 @@ package io.coppice.experiments.demo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
+import io.coppice.audit.VerifiedStatistics;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
@@ -10,6 +11,7 @@ import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -84,15 +86,13 @@ public record Demo(
         && !draft.solves()) {
       warnOfFewSamples(shares, run.getTraining().getBatchSize());
     }
-    TrainingDefaults.explain(data.choices(), draft, run.build(), out);
+    if (!data.needsHistograms()) {
+      TrainingDefaults.explain(data.choices(), draft, run.build(), out);
+    }
     Interruptible.run(
         () -> {
           try (Federation federation = Federation.start(directory, port, data.test(), out)) {
-            train(
-                Federation.withPartners(draft, Optional.of(directory)).complete(),
-                data,
-                shares,
-                federation);
+            train(data, shares, federation);
           }
         },
         () -> say("%nStopped. The same command with --dir %s resumes the run.", directory));
@@ -112,23 +112,30 @@ public record Demo(
     }
   }
 
-  private void train(
-      TrainingRun.Builder run, LocalData data, List<AgentData> shares, Federation federation)
+  private void train(LocalData data, List<AgentData> shares, Federation federation)
       throws InterruptedException {
     Log log = federation.log();
     Optional<RunDefinition> existing =
-        log.find(Optional.empty()).filter(found -> !Statistics.isOf(found));
+        log.find(Optional.empty()).filter(found -> !found.countsRawValues());
     String id =
         existing
             .map(RunDefinition::id)
             .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
-    Optional<RunDraft> statistics = data.statistics(data.suit(given));
+    Optional<RunDraft> statistics = data.statistics(given);
     if (existing.isEmpty() && statistics.isPresent()) {
       count(statistics.get(), id, data, shares, federation);
     }
-    RunDefinition defined =
-        federation.define(data.suit(given), run.setRunId(id), directory + " holds", "--dir");
+    if (data.needsHistograms()) {
+      takeHistograms(log, data);
+    }
+    RunDraft draft = data.suit(given);
+    TrainingRun.Builder run =
+        Federation.withPartners(draft, Optional.of(directory)).complete().setRunId(id);
+    if (data.needsHistograms()) {
+      TrainingDefaults.explain(data.choices(), draft, run.build(), out);
+    }
+    RunDefinition defined = federation.define(draft, run, directory + " holds", "--dir");
     say(
         "%s run %s: %s with %s parameters, %d agents; %s",
         existing.isPresent() ? "Resuming" : "Starting",
@@ -175,7 +182,8 @@ public record Demo(
         json.set("sites", sites.json());
       }
       report.ifPresent(file -> ReportFile.write(file, json));
-      printCommands(defined, statistics.isPresent(), Assessment.of(view));
+      printCommands(
+          defined, statistics.isPresent() && !data.needsHistograms(), Assessment.of(view));
     }
   }
 
@@ -198,6 +206,17 @@ public record Demo(
     say("Asking the agents for statistics: %s/#/run/%s", federation.page(), id);
     try (RunView view = new RunView(log, run)) {
       federation.train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
+    }
+  }
+
+  /** A log without them has a run with other settings, which defining it will say. */
+  private void takeHistograms(Log log, LocalData data) throws InterruptedException {
+    for (RunDefinition run : log.runs()) {
+      if (run.countsRawValues() && run.hasDifferentialPrivacy()) {
+        NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
+        found.proposal().notes().forEach(out::println);
+        data.take(found, given);
+      }
     }
   }
 

@@ -4,6 +4,7 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.host.HostServices;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.RareValueSuppression;
@@ -11,11 +12,13 @@ import io.coppice.learning.data.partition.PartitionFile;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
+import io.coppice.run.draft.NoiseDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.settings.DisclosureLimits;
@@ -27,11 +30,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -43,6 +49,8 @@ public final class LocalData {
 
   /** Remembers the data of a directory's runs: they are no part of a run's definition. */
   private static final String FILE = "data.txt";
+
+  private static final int OPERATOR_ROWS = 300;
 
   /**
    * The options on data.
@@ -68,10 +76,13 @@ public final class LocalData {
   /** What the agents are asked before training; empty if the proposal is from all rows. */
   private Optional<StatisticsQuery> query = Optional.empty();
 
+  /** The same with noise. The proposal is from the operator's rows until the answer is there. */
+  private Optional<DataSpec> question = Optional.empty();
+
   private final List<String> notes;
 
   /** Settings that follow from the data, unless somebody gives them. */
-  private final List<Choice> choices;
+  private List<Choice> choices;
 
   /**
    * Reads the data.
@@ -90,6 +101,42 @@ public final class LocalData {
                 data -> Partitioners.parse(options.partition().orElse("iid")).sites(data)));
     DataDefaults.statistics(draft, train, proposal.spec(), notes::add)
         .ifPresent(asked -> ask(asked, suit(draft)));
+    if (NoiseDefaults.question(draft, train, proposal.spec(), notes::add).isPresent()) {
+      Dataset own = operatorRows(draft);
+      DataSpec all = proposal.spec();
+      DataSpec known = UserError.reading("--data", own::spec).with(all.classes(), all.shares());
+      proposal = new Proposal(known, List.of());
+      question = NoiseDefaults.question(draft, own, proposal.spec(), _ -> {});
+      notes.add(
+          "As in a coalition, only %,d rows%s stand for the operator's table."
+              .formatted(own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
+    }
+  }
+
+  private Dataset operatorRows(RunDraft draft) {
+    Dataset site =
+        trainBySite().values().stream()
+            .filter(one -> one.size() >= DisclosureLimits.LEAST_SAMPLES)
+            .max(Comparator.comparing(Dataset::size))
+            .orElse(train);
+    List<Integer> rows = IntStream.range(0, site.size()).boxed().collect(Collectors.toList());
+    Collections.shuffle(rows, new Random(draft.text("seed").orElse("").hashCode()));
+    return site.subset(rows.stream().limit(OPERATOR_ROWS).mapToInt(row -> row).sorted().toArray());
+  }
+
+  /** Whether knots and network are known only after {@link #take}. */
+  public boolean needsHistograms() {
+    return question.isPresent();
+  }
+
+  /**
+   * Takes the result of noisy {@link #statistics}, which nobody can compute ahead.
+   *
+   * @param given the draft that these data were read for
+   */
+  public void take(NoisyHistograms.Result found, RunDraft given) {
+    proposal = found.proposal();
+    choices = NoiseDefaults.counted(choices, given, found);
   }
 
   /** Computes the result of the statistics ahead, so that mistakes show before a broker starts. */
@@ -108,10 +155,14 @@ public final class LocalData {
     }
   }
 
-  /** The run of statistics that gives the columns of a {@linkplain #suit suited} draft, if any. */
-  public Optional<RunDraft> statistics(RunDraft suited) {
+  /**
+   * The run of statistics that gives the columns when a draft is {@linkplain #suit suited}, if any.
+   */
+  public Optional<RunDraft> statistics(RunDraft given) {
+    RunDraft suited = withDefaults(given);
     return query
         .map(suited::statistics)
+        .or(() -> question.map(asked -> NoiseDefaults.histograms(suited, asked)))
         .map(
             draft ->
                 draft.set(
@@ -252,6 +303,11 @@ public final class LocalData {
 
   /** A draft whose defaults suit the data. */
   public RunDraft suit(RunDraft draft) {
+    RunDraft suited = withDefaults(draft);
+    return needsHistograms() ? NoiseDefaults.afterHistograms(suited) : suited;
+  }
+
+  private RunDraft withDefaults(RunDraft draft) {
     RunDraft suited = DataDefaults.of(draft, train, proposal.spec());
     for (Choice choice : choices) {
       suited = suited.orElse(choice.key(), choice.value());

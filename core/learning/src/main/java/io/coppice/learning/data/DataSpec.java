@@ -250,8 +250,13 @@ public record DataSpec(
         columns.stream()
             .map(c -> c instanceof Feature.Number number ? number.with(ramps.apply(number)) : c)
             .toList();
+    return withColumns(changed);
+  }
+
+  /** The same with other columns. */
+  public DataSpec withColumns(List<Feature> other) {
     return new DataSpec(
-        label, classes, shares, changed, ignored, means, deviations, leftOut, pictures, target);
+        label, classes, shares, other, ignored, means, deviations, leftOut, pictures, target);
   }
 
   /** The same for images or arrays that are scaled like this. */

@@ -93,14 +93,26 @@ public record PiecewiseLinearEncoding(
    */
   public static Optional<PiecewiseLinearEncoding> of(
       SortedMap<Double, Long> histogram, long missing, int columns) {
+    long rows = histogram.values().stream().mapToLong(count -> count).sum();
+    return withAtMost(mostRamps(rows, columns), histogram, missing);
+  }
+
+  /** How many ramps each column of a table may have. */
+  public static int mostRamps(long rows, int columns) {
+    long share = Math.ceilDiv(Math.min(rows / ROWS_PER_INPUT, MOST_OF_A_TABLE), columns);
+    return Math.clamp(share, 2, MOST_RAMPS);
+  }
+
+  /** As {@link #of}, with a limit for the number of ramps. */
+  public static Optional<PiecewiseLinearEncoding> withAtMost(
+      int ramps, SortedMap<Double, Long> histogram, long missing) {
     double[] values = histogram.keySet().stream().mapToDouble(value -> value).toArray();
     long[] counts = histogram.values().stream().mapToLong(count -> count).toArray();
     long rows = Arrays.stream(counts).sum();
     if (rows < 2 * RareValueSuppression.LEAST_PEOPLE) {
       return Optional.empty();
     }
-    long share = Math.ceilDiv(Math.min(rows / ROWS_PER_INPUT, MOST_OF_A_TABLE), columns);
-    List<Double> knots = knots(values, counts, Math.clamp(share, 2, MOST_RAMPS));
+    List<Double> knots = knots(values, counts, ramps);
     if (knots.size() < 2) {
       return Optional.empty();
     }

@@ -37,6 +37,8 @@ final class Networks {
               Networks::mlp,
               "resnet18",
               Networks::resnet18,
+              "shallow",
+              Networks::shallow,
               "tabular",
               Networks::tabular,
               "vgg11",
@@ -204,6 +206,15 @@ final class Networks {
   /** For tables with ramps. These already bend each column, so small layers are enough. */
   private static List<LayerSpec> tabular(Shape input, int classes) {
     return perceptron(64, 32, classes);
+  }
+
+  /** For tables under differential privacy, where each further weight gets its own noise. */
+  private static List<LayerSpec> shallow(Shape input, int classes) {
+    return List.of(
+        new Flatten(),
+        new Linear("fc1", 32, KaimingUniform.DEFAULT),
+        new Relu(),
+        new Linear("fc2", classes, KaimingUniform.DEFAULT));
   }
 
   /** LeNet-300-100 (LeCun et al., 1998) with ReLU. */

@@ -3,6 +3,7 @@ package io.coppice.learning.training;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * An agent's part of a round with differential privacy: minus the sum of the gradients of all
@@ -24,6 +25,51 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
    */
   public static ClippedGradientSum of(
       LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {
+    return of(trainer, data, model, mask, sensitivity, (_, _, _) -> 1);
+  }
+
+  /**
+   * The same, but a sample's gradient gets the length of its error, relative to the largest error
+   * that any label would give it. A record adds the mean of its samples.
+   *
+   * <p>Clipping shortens the gradients of mistakes most, so it undoes class weights and makes a
+   * model overconfident. Here the factor does not depend on the label, so neither happens.
+   *
+   * @param trainer with softmax or squared error
+   * @param classWeights empty if all are equal
+   */
+  public static ClippedGradientSum byError(
+      LocalTrainer trainer,
+      Dataset data,
+      float[] model,
+      Mask mask,
+      double sensitivity,
+      List<Double> classWeights) {
+    Scaling scaling =
+        (before, after, samples) -> {
+          double squares = 0;
+          for (int i = 0; i < before.length; i++) {
+            double change = after[i] - before[i];
+            squares += change * change;
+          }
+          double length = trainer.relativeError(classWeights) / samples;
+          return squares == 0 ? 0 : (float) (length / Math.sqrt(squares));
+        };
+    return of(trainer, data, model, mask, sensitivity, scaling);
+  }
+
+  /** The factor on the step of one of a record's samples. */
+  private interface Scaling {
+    float of(float[] before, float[] after, int samples);
+  }
+
+  private static ClippedGradientSum of(
+      LocalTrainer trainer,
+      Dataset data,
+      float[] model,
+      Mask mask,
+      double sensitivity,
+      Scaling scaling) {
     // All records share these vectors: collecting one for each took longer than the training.
     float[] before = mask.appliedTo(model);
     float[] after = before.clone();
@@ -36,7 +82,8 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
       Arrays.fill(step, 0);
       for (int sample : samples) {
         trainer.step(data, sample, before, mask, after);
-        addChange(before, after, data.isKnown(sample) ? step : discarded);
+        float factor = scaling.of(before, after, samples.length);
+        addChange(before, after, factor, data.isKnown(sample) ? step : discarded);
       }
       leftOut += add(step, sensitivity, numbers) ? 0 : 1;
     }
@@ -44,9 +91,9 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
         Arrays.stream(mask.activeIndexes()).mapToLong(i -> numbers[i]).toArray(), leftOut);
   }
 
-  private static void addChange(float[] before, float[] after, float[] step) {
+  private static void addChange(float[] before, float[] after, float factor, float[] step) {
     for (int i = 0; i < step.length; i++) {
-      step[i] += after[i] - before[i];
+      step[i] += factor * (after[i] - before[i]);
     }
   }
 

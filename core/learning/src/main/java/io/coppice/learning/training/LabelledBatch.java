@@ -115,6 +115,38 @@ final class LabelledBatch {
     return logitGradient;
   }
 
+  /**
+   * The weighted error of the first sample, over the largest that any label would give it. An error
+   * in a number counts in full from half a deviation on. Follows {@link #forward}.
+   *
+   * @param classWeights empty if all are equal
+   * @return from 0 to 1, or NaN
+   */
+  double relativeError(List<Double> classWeights) {
+    int classes = architecture.classes();
+    float[] errors = new float[classes];
+    loss.gradient(logits, targets, 1, classes, errors);
+    if (architecture.predictsNumber()) {
+      return Math.min(1, Math.abs(errors[0]));
+    }
+    int label = (int) targets[0];
+    double squares = 0;
+    for (double error : errors) {
+      squares += error * error;
+    }
+    double own = 0;
+    double largest = 0;
+    for (int c = 0; c < classes; c++) {
+      // Another label would raise the error of the true class by 1, and lower its own by 1.
+      double ofClass = c == label ? squares : squares + 2 * (1.0 + errors[label] - errors[c]);
+      double weighted =
+          Math.sqrt(Math.max(0, ofClass)) * (classWeights.isEmpty() ? 1 : classWeights.get(c));
+      own = c == label ? weighted : own;
+      largest = Math.max(largest, weighted);
+    }
+    return own / largest;
+  }
+
   /** Undoes class weights in the logits that were computed. */
   void calibrate(List<Double> offsets) {
     subtract(offsets, logits);

@@ -120,6 +120,11 @@ public final class LocalTrainer {
     fitting.network().store(after);
   }
 
+  /** {@link LabelledBatch#relativeError} of the last {@link #step}. */
+  double relativeError(List<Double> classWeights) {
+    return fitting.batch().relativeError(classWeights);
+  }
+
   /** How the prunable layers were computed in the last round, in layout order. */
   public List<Network.LayerChoice> choices() {
     return fitting.network().choices();

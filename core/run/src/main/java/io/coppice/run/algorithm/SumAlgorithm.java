@@ -30,6 +30,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
@@ -62,6 +63,11 @@ public abstract class SumAlgorithm implements Algorithm {
    * @param earlier the totals of all earlier rounds
    */
   public abstract long[] sum(RunDefinition run, Dataset data, List<long[]> earlier);
+
+  /** The {@link #sum} of a privacy unit. Override it to do only once what all units share. */
+  protected Function<Dataset, long[]> sumOfUnit(RunDefinition run, List<long[]> earlier) {
+    return unit -> sum(run, unit, earlier);
+  }
 
   /** The result for people, from the totals of all rounds. */
   public abstract String describe(RunDefinition run, List<long[]> totals);
@@ -189,8 +195,9 @@ public abstract class SumAlgorithm implements Algorithm {
   private long[] clippedSum(RunDefinition run, Dataset data, List<long[]> earlier) {
     double most = MARGIN * sensitivity(run.definition());
     long[] sum = new long[length(run, earlier.size())];
+    Function<Dataset, long[]> ofUnit = sumOfUnit(run, earlier);
     for (int[] samples : data.records()) {
-      long[] own = sum(run, data.subset(samples), earlier);
+      long[] own = ofUnit.apply(data.subset(samples));
       double norm =
           Math.sqrt(Arrays.stream(own).mapToDouble(value -> (double) value * value).sum());
       double scale = norm > most ? most / norm : 1;

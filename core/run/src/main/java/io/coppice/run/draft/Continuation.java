@@ -9,6 +9,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
@@ -193,6 +194,7 @@ public final class Continuation {
     RunDraft next = draft.orElse(PRIVACY, String.valueOf(earlier.isPrivate()));
     String policy = policy(draft, run);
     List<String> dropped = new ArrayList<>(List.of("model.(file|classes)|pruning.initial.*"));
+    dropped.add(Settings.STATISTICS_EPSILON);
     if (inCoalition && next.isPrivate()) {
       dropped.add(MEMBERS);
     }
@@ -211,6 +213,9 @@ public final class Continuation {
             : earlier.hasDifferentialPrivacy() && next.isPrivate();
     if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
       dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)|encoding.bits");
+      if (TableDpSgd.isOf(run)) {
+        dropped.add(Settings.ALGORITHM);
+      }
       dropped.add(RunDraft.PATIENCE);
     }
     if (!isCut(run) && FineTuning.isIn(run)) {
@@ -231,6 +236,9 @@ public final class Continuation {
       if (isChosen && dropped.stream().noneMatch(setting.key()::matches)) {
         next = next.orValue(setting.key(), setting.value(run).orElseThrow());
       }
+    }
+    if (hasDifferentialPrivacy) {
+      next = NoiseDefaults.continuing(next, earlier);
     }
     // With the same seed, every run would draw the same batches and new units.
     return next.orElse("seed", String.valueOf(run.getSeed() + 1))

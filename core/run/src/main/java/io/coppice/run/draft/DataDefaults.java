@@ -112,7 +112,9 @@ public final class DataDefaults {
 
   /** Whether the user has chosen a network that takes one input for each number. */
   static boolean hasOtherNetwork(RunDraft draft) {
-    return draft.text(FILE).isPresent() || !draft.text(NETWORK).orElse("tabular").equals("tabular");
+    return draft.text(FILE).isPresent()
+        || !List.of("tabular", NoiseDefaults.SHALLOW)
+            .contains(draft.text(NETWORK).orElse("tabular"));
   }
 
   /** Windows get no ramps, because they would multiply them. */
@@ -162,27 +164,20 @@ public final class DataDefaults {
 
   /**
    * What to ask all agents before training. Nothing for images and arrays, or if the user gives the
-   * columns or a network for them.
+   * columns or a network for them. With noise, {@link NoiseDefaults#question} applies instead.
    *
    * @param proposed what the data suggests
    * @param notes is told if one table has to stand for all
    */
   public static Optional<StatisticsQuery> statistics(
       RunDraft draft, Dataset data, DataSpec proposed, Consumer<String> notes) {
-    if (proposed.columns().isEmpty()
-        || draft.text(FILE).or(() -> draft.text("data.columns")).isPresent()
-        || !draft.trainsNetwork()) {
+    if (!needsColumns(draft, proposed) || draft.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
     StatisticsQuery query =
         StatisticsQuery.of(
             data, draft.data("target").target().map(proposed::predicting).orElse(proposed));
-    if (draft.hasDifferentialPrivacy()) {
-      notes.accept(
-          "With privacy.epsilon, agents send no statistics. "
-              + WITHOUT_STATISTICS
-              + " They have no noise, so use public data there.");
-    } else if (query.spec().columns().size() > StatisticsQuery.MOST_COLUMNS) {
+    if (query.spec().columns().size() > StatisticsQuery.MOST_COLUMNS) {
       notes.accept(
           "Statistics take at most %,d columns. %s"
               .formatted(StatisticsQuery.MOST_COLUMNS, WITHOUT_STATISTICS));
@@ -190,6 +185,12 @@ public final class DataDefaults {
       return Optional.of(query);
     }
     return Optional.empty();
+  }
+
+  static boolean needsColumns(RunDraft draft, DataSpec proposed) {
+    return !proposed.columns().isEmpty()
+        && draft.text(FILE).or(() -> draft.text("data.columns")).isEmpty()
+        && draft.trainsNetwork();
   }
 
   /** A copy of a draft with the columns and classes of the model that it continues, if any. */

@@ -7,6 +7,7 @@ import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.user.Figures;
@@ -66,7 +67,7 @@ final class PruningDefaults {
   static boolean areIn(TrainingRun run) {
     String cost = String.valueOf(run.getPruning().getTargetCost());
     return run.getPrivacy() != null
-        && !RunDefinition.hasDifferentialPrivacy(run)
+        && (!RunDefinition.hasDifferentialPrivacy(run) || TableDpSgd.isOf(run))
         && of(run).stream()
             .anyMatch(choice -> choice.key().equals(COST) && choice.value().equals(cost));
   }
@@ -75,6 +76,10 @@ final class PruningDefaults {
     boolean isTable = network.height() == 1;
     if (isTable && network.classes() > MANY_CLASSES) {
       return none("a table with over " + MANY_CLASSES + " classes needs all neurons");
+    }
+    boolean hasNoise = RunDefinition.hasDifferentialPrivacy(run);
+    if (hasNoise && network.classes() > FEW_CLASSES) {
+      return none("with noise, over " + FEW_CLASSES + " classes need all neurons");
     }
     Choice policy =
         new Choice(
@@ -86,10 +91,11 @@ final class PruningDefaults {
           policy, new Choice(COST, "0.5", "your own network may have few units to spare"));
     }
     boolean isAtOnce = isTable ? network.classes() <= FEW_CLASSES : isLarge(network);
+    Choice cost =
+        hasNoise ? new Choice(COST, "0.5", "the network is small already") : cost(network);
     return isAtOnce
-        ? List.of(
-            policy, cost(network), new Choice(EVERY, "1", "it is cut in the first three rounds"))
-        : List.of(policy, cost(network));
+        ? List.of(policy, cost, new Choice(EVERY, "1", "it is cut in the first three rounds"))
+        : List.of(policy, cost);
   }
 
   private static Choice cost(Architecture network) {

@@ -16,6 +16,7 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.model.InitialModel;
@@ -250,15 +251,20 @@ public final class RunDraft {
 
   /** A run of statistics with the same agents and partners. */
   public RunDraft statistics(StatisticsQuery query) {
-    RunDraft draft = preparing(query.spec());
+    return summing(Statistics.NAME, query.spec());
+  }
+
+  /** A run of an algorithm without a network, with the same agents and partners. */
+  RunDraft summing(String algorithm, DataSpec spec) {
+    RunDraft draft = preparing(spec);
     Stream.of(draft.given.keySet(), draft.defaults.keySet(), draft.inherited.keySet())
         .forEach(
             keys ->
                 keys.removeIf(
                     key ->
                         !key.matches(
-                            "agents\\.(?!participants).*|privacy(?!.range).*|seed|.*shard.*")));
-    return draft.set(Settings.ALGORITHM + "=" + Statistics.NAME);
+                            "agents\\.(?!participants).*|privacy(?!.range|.statistics).*|seed|.*shard.*")));
+    return draft.set(Settings.ALGORITHM + "=" + algorithm);
   }
 
   /** A copy of an open run, without the settings of a private one. */
@@ -267,8 +273,9 @@ public final class RunDraft {
     draft.given.keySet().removeIf(key -> key.startsWith(PRIVACY));
     draft.defaults.put(PRIVACY, "false");
     draft.inherited.remove(Settings.EPSILON);
-    if (text(Settings.ALGORITHM).equals(Optional.of(Algorithm.byDefault(true).name()))) {
+    if (hasDifferentialPrivacy()) {
       draft.given.remove(Settings.ALGORITHM);
+      draft.defaults.remove(Settings.ALGORITHM);
     }
     return draft;
   }
@@ -334,7 +341,7 @@ public final class RunDraft {
    * @param run has all settings before {@code evaluation.patience}
    */
   List<Choice> lateChoices(TrainingRun run) {
-    if (!trainsNetwork() || solves() || hasDifferentialPrivacy()) {
+    if (!trainsNetwork() || solves() || (hasDifferentialPrivacy() && !TableDpSgd.isOf(run))) {
       return List.of();
     }
     List<Choice> choices = new ArrayList<>();
@@ -344,7 +351,7 @@ public final class RunDraft {
         choices.set(0, new Choice(POLICY, UnitPruning.NAME, "you have set " + COST));
       }
     }
-    if (text("rounds").isEmpty() && !continues()) {
+    if (text("rounds").isEmpty() && !continues() && !hasDifferentialPrivacy()) {
       TrainingDefaults.patience(run).ifPresent(choices::add);
     }
     choices.removeIf(choice -> chosen(choice.key()).isPresent());

@@ -75,6 +75,9 @@ public final class TrainingDefaults {
     if (draft.solves() || !draft.trainsNetwork()) {
       return List.of();
     }
+    if (areRows(data) && NoiseDefaults.suit(draft)) {
+      return NoiseDefaults.choices();
+    }
     int batch =
         ofAgent < 100
             ? Math.clamp(data.size(), 1, 10)
@@ -206,7 +209,11 @@ public final class TrainingDefaults {
     List<Choice> all = Stream.concat(choices.stream(), draft.lateChoices(run).stream()).toList();
     explain("Chosen for this data; options change it", all, 25, out);
     explain(
-        "Follows from " + draft.algorithm().orElse(Settings.EPSILON),
+        "Follows from "
+            + draft
+                .algorithm()
+                .filter(_ -> !draft.hasDifferentialPrivacy())
+                .orElse(Settings.EPSILON),
         draft.algorithmChoices(),
         29,
         out);

@@ -24,6 +24,13 @@ public final class GaussianAccountant {
     return muSquared(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();
   }
 
+  /** The square of mu that a run with epsilon spends, together with the histograms before it. */
+  public static double muSquared(TrainingRun run) {
+    Double statistics = run.getPrivacy().getStatisticsEpsilon();
+    return muSquared(run.getPrivacy().getEpsilon())
+        + (statistics == null ? 0 : muSquared(statistics));
+  }
+
   /** The longest vector that a record may add to a round's sum, in units. */
   public static double sensitivity(RunDefinition run, int round) {
     return run.limits(round).sensitivity() / FixedPoint.deltaUnit(run);

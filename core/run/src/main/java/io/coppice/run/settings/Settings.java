@@ -64,6 +64,7 @@ public final class Settings {
   public static final String NETWORK = "model.network";
   public static final String BITS = "encoding.bits";
   public static final String EPSILON = "privacy.epsilon";
+  public static final String STATISTICS_EPSILON = "privacy.statistics-epsilon";
   public static final String LONG_SUMS = "training.long-sums";
 
   /**
@@ -79,7 +80,7 @@ public final class Settings {
           Setting.optional(
               ALGORITHM,
               algorithms(),
-              "fedavg; dpsgd with privacy.epsilon; solve with a pretrained network",
+              "fedavg; dpsgd or dpsgd-table with privacy.epsilon; solve with a pretrained network",
               "What the run computes (docs/algorithms.md)"),
           Setting.of(
               "seed",
@@ -217,6 +218,11 @@ public final class Settings {
               number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
               "none",
               "Noise protects single records (differential privacy): 8 is usual, 1 is strict"),
+          Setting.optional(
+              STATISTICS_EPSILON,
+              number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10),
+              "set with --data",
+              "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"),
           Setting.of(
                   "training.local-steps",
                   atLeast(1),
@@ -283,7 +289,7 @@ public final class Settings {
                   ABOVE_ZERO,
                   "0.03",
                   "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.01"
-                      + " for fine-tuning, 0.007 with privacy.epsilon (tabular: 0.02)")
+                      + " for fine-tuning, 0.007 with dpsgd (tabular: 0.02)")
               .otherwise(Settings::serverLearningRate),
           Setting.of(
               "evaluation.every",

@@ -38,12 +38,13 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
     List<String> counted = new ArrayList<>();
     List<String> bare = new ArrayList<>();
     double muSquared = 0;
+    boolean hasHistograms = false;
     for (RunDefinition one = run; one != null; ) {
       (one.hasDifferentialPrivacy() ? counted : bare).addFirst(one.id());
       muSquared +=
-          one.hasDifferentialPrivacy()
-              ? GaussianAccountant.muSquared(one.definition().getPrivacy().getEpsilon())
-              : 0;
+          one.hasDifferentialPrivacy() ? GaussianAccountant.muSquared(one.definition()) : 0;
+      hasHistograms |=
+          one.isPrivate() && one.definition().getPrivacy().getStatisticsEpsilon() != null;
       var from = one.continuesFrom();
       if (from.isEmpty() && one.definition().getModel() != null) {
         limits.add("Records that the first weights were trained on are not protected.");
@@ -54,6 +55,9 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
       }
       one = from.map(earlier -> others.remove(earlier.getRun())).orElse(null);
     }
+    if (hasHistograms) {
+      limits.addFirst("It includes the histograms before training.");
+    }
     if (counted.size() > 1) {
       limits.addFirst("That is for these runs together: " + Figures.list(counted, 12) + ".");
     }
@@ -61,8 +65,10 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
       limits.addFirst("Records of " + Figures.list(bare, 12) + " are not protected.");
     }
     limits.add(
-        "Not covered: other runs on the same records, test data, and the means, words and class"
-            + " shares in the definition.");
+        "Not covered: other runs on the same records, test data, and "
+            + (hasHistograms || run.countsRawValues()
+                ? "the operator's table, which gave the words and first knots."
+                : "the means, words and class shares in the definition."));
     return new PrivacyGuarantee(muSquared, limits);
   }
 

@@ -515,12 +515,14 @@ public final class RunView implements AutoCloseable {
       return Optional.empty();
     }
     double cost = GaussianAccountant.muSquaredPerRound(run);
+    double all = GaussianAccountant.muSquared(run.definition());
+    int left = run.lastRound() - lastClosedRound() - (isUnblinding() ? 1 : 0);
+    double spent = all - cost * left;
     return Optional.of(
         "epsilon %s of %s is spent"
             .formatted(
-                GaussianAccountant.epsilonText(
-                    cost * (lastClosedRound() + (isUnblinding() ? 2 : 1))),
-                GaussianAccountant.epsilonText(cost * (run.lastRound() + 1))));
+                GaussianAccountant.epsilonText(spent < 1e-9 ? 0 : spent),
+                GaussianAccountant.epsilonText(all)));
   }
 
   public boolean isStopped() {

@@ -26,7 +26,9 @@ class AdmissionTest {
   @Test
   void privateTrainingRejectsPartsOfAnExactSum() {
     TrainingRun run =
-        Definitions.run("run").setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null)).build();
+        Definitions.run("run")
+            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null))
+            .build();
     run.getEncoding().setDelta(TensorEncoding.INT32);
     UpdateChecked check = new UpdateChecked();
     check.setBlinded(true);
@@ -43,7 +45,7 @@ class AdmissionTest {
   void numbersOfAnotherWidthAreRejected(int bits, int int16Shards, String due) {
     TrainingRun run =
         Definitions.run("run")
-            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null))
+            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null))
             .setTrustedKeys(List.of())
             .build();
     run.getEncoding().setDelta(TensorEncoding.INT32);

@@ -14,12 +14,13 @@ import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * DP-SGD without sampling: a round is one step along the clipped gradients of all privacy units. It
  * never refuses data for their values, because noise does not hide a refusal.
  */
-public final class DpSgd extends NetworkAlgorithm {
+public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
 
   @Override
   public String name() {
@@ -33,14 +34,27 @@ public final class DpSgd extends NetworkAlgorithm {
 
   @Override
   public List<Choice> defaults() {
-    return List.of(
+    return withOneStep(
         new Choice("rounds", "50", "more rounds need more noise"),
-        new Choice("pruning.policy", "none", "pruning costs accuracy under noise"),
-        new Choice("training.local-steps", "1", "a round is one step on all records"),
-        new Choice("training.batch", "1", "each record is limited by itself"),
-        new Choice("training.learning-rate", "0.1", "the most that a record adds"),
-        new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
-        new Choice("training.server-optimiser", "adam", "it averages the noise over rounds"));
+        new Choice("pruning.policy", "none", "pruning costs accuracy under noise"));
+  }
+
+  static List<Choice> withOneStep(Choice... own) {
+    return Stream.concat(
+            Stream.of(own),
+            Stream.of(
+                new Choice("training.local-steps", "1", "a round is one step on all records"),
+                new Choice("training.batch", "1", "each record is limited by itself"),
+                new Choice("training.learning-rate", "0.1", "the most that a record adds"),
+                new Choice("training.learning-rate-decay", "1", "the server sets the step size"),
+                new Choice(
+                    "training.server-optimiser", "adam", "it averages the noise over rounds")))
+        .toList();
+  }
+
+  @Override
+  public boolean followsClassWeights() {
+    return false;
   }
 
   /** Rejects what noise does not cover. */
@@ -48,7 +62,7 @@ public final class DpSgd extends NetworkAlgorithm {
   public void check(RunDefinition defined, Problems problems) {
     super.check(defined, problems);
     if (!defined.hasDifferentialPrivacy()) {
-      problems.expect(false, "algorithm", "Algorithm dpsgd needs privacy.epsilon, such as 8.");
+      problems.expect(false, "algorithm", "Algorithm %s needs privacy.epsilon, such as 8.", name());
       return;
     }
     TrainingRun run = defined.definition();
@@ -58,11 +72,7 @@ public final class DpSgd extends NetworkAlgorithm {
         "training.local-steps",
         "With privacy.epsilon, a second step would see the records before there is noise; leave"
             + " training.local-steps out.");
-    problems.expect(
-        training.getWeightDecay() == 0,
-        "training.weight-decay",
-        "With privacy.epsilon, an update has only the gradients of records; leave"
-            + " training.weight-decay out.");
+    checkSteps(run, problems);
     // Versions that do not know epsilon stay away from a run with one sample per round.
     problems.expect(
         training.getBatchSize() == 1,
@@ -86,6 +96,14 @@ public final class DpSgd extends NetworkAlgorithm {
         "training.learning-rate",
         "With privacy.epsilon, training.learning-rate must be from 0.001 to 10, and privacy.range"
             + " 1 to 100,000 times as large; leave both out.");
+  }
+
+  void checkSteps(TrainingRun run, Problems problems) {
+    problems.expect(
+        run.getTraining().getWeightDecay() == 0,
+        "training.weight-decay",
+        "With privacy.epsilon, an update has only the gradients of records; leave"
+            + " training.weight-decay out.");
   }
 
   @Override

@@ -25,13 +25,12 @@ final class RecordWork {
   static ClientUpdate train(RunDefinition run, RunModel model, Dataset data, LocalTrainer trainer) {
     long start = System.nanoTime();
     int round = model.nextRound();
+    double sensitivity = GaussianAccountant.sensitivity(run, round);
     ClippedGradientSum sum =
-        ClippedGradientSum.of(
-            trainer,
-            data,
-            model.parameters(),
-            model.mask(),
-            GaussianAccountant.sensitivity(run, round));
+        TableDpSgd.isOf(run.definition())
+            ? ClippedGradientSum.byError(
+                trainer, data, model.parameters(), model.mask(), sensitivity, run.classWeights())
+            : ClippedGradientSum.of(trainer, data, model.parameters(), model.mask(), sensitivity);
     if (sum.leftOut() > 0) {
       LOG.warn("{} records had no finite gradient", sum.leftOut());
     }

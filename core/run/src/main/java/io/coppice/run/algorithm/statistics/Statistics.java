@@ -55,6 +55,10 @@ public final class Statistics extends SumAlgorithm {
 
   @Override
   public boolean precedes(RunDefinition run, String training) {
+    return isBefore(run, training);
+  }
+
+  static boolean isBefore(RunDefinition run, String training) {
     return run.id().replaceFirst("-\\d+$", "").equals(idBefore(training));
   }
 
@@ -72,6 +76,10 @@ public final class Statistics extends SumAlgorithm {
   @Override
   public void check(RunDefinition run, Problems problems) {
     super.check(run, problems);
+    checkColumns(run, problems);
+  }
+
+  static void checkColumns(RunDefinition run, Problems problems) {
     int columns = run.dataSpec().columns().size();
     problems.expect(
         columns >= 1 && columns <= StatisticsQuery.MOST_COLUMNS,

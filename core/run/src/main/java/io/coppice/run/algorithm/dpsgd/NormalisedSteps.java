@@ -1,0 +1,97 @@
+package io.coppice.run.algorithm.dpsgd;
+
+import io.coppice.learning.model.Mask;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.ServerStep;
+import io.coppice.run.Values;
+import java.util.Arrays;
+
+/**
+ * Adam with one second moment for all parameters. So steps do not depend on the number of people,
+ * which nobody knows, and weights that get nothing but noise move less than the others.
+ */
+/*
+ * Steps shrink to nothing in the second half of a run. That cancels noise as well as a mean of the
+ * last models does, and each round's model stays the one that the next round trains.
+ *
+ * All readers must get the same bits, so docs/log-format.md#steps-of-the-model fixes the arithmetic.
+ */
+final class NormalisedSteps implements ServerStep {
+
+  private final RunDefinition run;
+
+  /** In layout order; 0 for pruned parameters. */
+  private final float[] momentum;
+
+  /** The fading mean square of the aggregates' values; 0 before the first. */
+  private float square;
+
+  private boolean isFresh = true;
+
+  NormalisedSteps(RunDefinition run) {
+    this.run = run;
+    this.momentum = new float[run.layout().size()];
+  }
+
+  @Override
+  public float[] apply(int round, Values aggregate, Mask mask, float[] before) {
+    isFresh = false;
+    float[] mean = aggregate.floats();
+    float[] after = before.clone();
+    double squares = 0;
+    for (double value : mean) {
+      squares += value * value;
+    }
+    if (squares == 0) { // a void sum
+      return after;
+    }
+    double now = squares / mean.length;
+    square = (float) (square == 0 ? now : 0.9 * square + 0.1 * now);
+    int rounds = run.definition().getRounds();
+    double share = Math.min(1, 2.0 * (rounds - round) / rounds);
+    double rate =
+        share * run.definition().getTraining().getServerLearningRate() / Math.sqrt(square);
+    double kept = 1 - share * run.weightDecay(round);
+    int[] active = mask.activeIndexes();
+    for (int i = 0; i < active.length; i++) {
+      int p = active[i];
+      momentum[p] = (float) (0.8 * momentum[p] + 0.2 * mean[i]);
+      after[p] = (float) (kept * before[p] + rate * momentum[p]);
+    }
+    return after;
+  }
+
+  @Override
+  public void skip() {
+    isFresh = false;
+  }
+
+  @Override
+  public void use(Mask mask) {
+    mask.zeroPruned(momentum);
+  }
+
+  /** As long as Adam's, with the second moment in its first place. */
+  @Override
+  public float[] checkpoint(float[] parameters, Mask mask) {
+    if (isFresh) {
+      return parameters;
+    }
+    int size = parameters.length;
+    float[] values = Arrays.copyOf(parameters, 3 * size);
+    System.arraycopy(mask.appliedTo(momentum), 0, values, size, size);
+    values[2 * size] = square;
+    return values;
+  }
+
+  @Override
+  public void restore(float[] checkpoint, Mask mask) {
+    int size = momentum.length;
+    isFresh = checkpoint.length == size;
+    if (!isFresh) {
+      System.arraycopy(checkpoint, size, momentum, 0, size);
+      square = checkpoint[2 * size];
+    }
+    use(mask);
+  }
+}
