@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
 
   static final String SETS = "sets.txt";
-  private static final String RUNS = "runs.txt";
+  private static final String RUNS = "recipes.txt";
 
   /** The state without the budget, so that a damaged budget stops only the runs that need it. */
   ConsentState read() {

@@ -178,8 +178,8 @@ class RunConsentTest {
 
   @Test
   void aDamagedFileAllowsNothing() {
-    clinic.home.write("runs.txt", "YES\tprobe\n");
+    clinic.home.write("recipes.txt", "YES\tprobe\n");
     assertThatThrownBy(() -> clinic.decide(clinic.run("probe")))
-        .hasMessageContaining("runs.txt is damaged");
+        .hasMessageContaining("recipes.txt is damaged");
   }
 }
