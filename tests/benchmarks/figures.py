@@ -132,14 +132,16 @@ class Peers:
 
 
 def table(source, work, seed, coppice):
-    """Returns the scores of a table's sites, and the report of their private run."""
+    """Returns the scores of a table's sites, and the report of their runs without and with noise."""
     data = work / "data"
     write_sites(
         [pd.read_csv(source / f"{name}.csv.gz", dtype=str, keep_default_na=False)
          for name in PARTS], data)
     shutil.copyfile(source / "data.yaml", data / "data.yaml")
-    report = demo(coppice, data, work / f"seed-{seed}.json", "--privacy", "--seed", seed)
+    noisy = demo(coppice, data, work / f"seed-{seed}.json", "--epsilon", 8, "--seed", seed)
+    report = {**noisy["withoutNoise"], "withNoise": noisy}
     sites = site_scores(report)
+    sites["with noise"] = site_scores(noisy).common
     # The site's name helps where sites differ, but trees can also overfit to it.
     for with_site in (False, True):
         peers = Peers(data, report["settings"], seed, with_site)
@@ -206,6 +208,7 @@ def summarise(name, runs):
         "data": title,
         "alone": f"{spread(scores.alone)}, {alone.split()[1]}",
         "common model": spread(means.common),
+        "with epsilon 8": spread(means["with noise"]) if "with noise" in means else "",
         "together": spread(scores.together),
         "pooled": f"{spread(scores.pooled)}, {pooled.split()[1]}",
         "gain / tie / loss": " / ".join(
@@ -222,9 +225,8 @@ def markdown(rows):
     return "".join(f"| {' | '.join(line)} |\n" for line in lines)
 
 
-def costs(name, runs):
+def costs(name, reports):
     """What the private runs cost, and their score on all test data."""
-    reports = [report for _, report in runs.values()]
     final = pd.DataFrame(report["final"] for report in reports)
     metric = reports[0]["sites"][0]["metric"].lower().replace("²", "2")
     last = pd.DataFrame(list(final.lastRound))
@@ -235,7 +237,8 @@ def costs(name, runs):
         "rounds": f"{final.rounds.mean():.0f}",
         "active parameters": f"{last.activeParameters.mean():,.0f}",
         "density": f"{last.density.mean():.2f}",
-        "upload per agent": f"{(final.bytesUp / final.agents).mean() / 1e6:.1f} MB"}
+        "upload per agent": f"{(final.bytesUp / final.agents).mean() / 1e6:.2f} MB",
+        "ONNX file": f"{np.mean([report['onnxBytes'] for report in reports]) / 1e3:,.0f} kB"}
 
 
 def draw(scores, colours, file):
@@ -307,7 +310,10 @@ def main():
         seeds, row = summarise(name, runs)
         scores[row["data"].replace(", ", f"\n{measure.__name__}, ")] = seeds
         gains.append(row)
-        prices.append(costs(name, runs))
+        reports = [report for _, report in runs.values()]
+        prices.append(costs(name, reports))
+        if measure is table:
+            prices.append(costs(f"{name}, epsilon 8", [one["withNoise"] for one in reports]))
     for theme, colours in THEMES.items():
         draw(scores, colours, options.results / f"results-{theme}.svg")
     tables = [markdown(gains), markdown(prices)]

@@ -20,12 +20,14 @@ import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.RunModels;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -73,6 +75,14 @@ public record Demo(
    */
   public void run() throws InterruptedException {
     LocalData data = new LocalData(dataOptions, given);
+    List<AgentData> shares = prepare(data);
+    Interruptible.run(
+        () -> train(data, shares),
+        () -> say("%nStopped. The same command with --dir %s resumes the run.", directory));
+  }
+
+  /** Finds mistakes before a broker starts, and returns the data of each agent. */
+  private List<AgentData> prepare(LocalData data) {
     RunDraft draft = data.suit(given);
     TrainingRun.Builder run = Federation.withPartners(draft, Optional.empty()).complete();
     List<AgentData> shares = data.share(run.build());
@@ -89,13 +99,16 @@ public record Demo(
     if (!data.needsHistograms()) {
       TrainingDefaults.explain(data.choices(), draft, run.build(), out);
     }
-    Interruptible.run(
-        () -> {
-          try (Federation federation = Federation.start(directory, port, data.test(), out)) {
-            train(data, shares, federation);
-          }
-        },
-        () -> say("%nStopped. The same command with --dir %s resumes the run.", directory));
+    return shares;
+  }
+
+  /** The figures of a run, and those of its model on the test data. */
+  private record Outcome(ObjectNode json, Optional<MetricsSummary> verdict) {}
+
+  private Outcome train(LocalData data, List<AgentData> shares) throws InterruptedException {
+    try (Federation federation = Federation.start(directory, port, data.test(), out)) {
+      return train(data, shares, federation);
+    }
   }
 
   private void warnOfFewSamples(List<AgentData> shares, int batch) {
@@ -112,7 +125,7 @@ public record Demo(
     }
   }
 
-  private void train(LocalData data, List<AgentData> shares, Federation federation)
+  private Outcome train(LocalData data, List<AgentData> shares, Federation federation)
       throws InterruptedException {
     Log log = federation.log();
     Optional<RunDefinition> existing =
@@ -144,15 +157,15 @@ public record Demo(
         Figures.count(defined.layout().size()),
         shares.size(),
         data);
-    say(
-        defined.isPrivate()
-            ? "The run is private: nobody can read a single agent's update, only their sum."
-            : "The run is open: who reads the log can read every agent's update. --privacy hides"
-                + " them.");
-    if (defined.hasDifferentialPrivacy()) {
+    if (!defined.isPrivate()) {
+      say(
+          "The run is open and has no noise, so readers of the log see every agent's update."
+              + " --privacy hides updates, and --epsilon 8 also protects single people.");
+    } else if (defined.hasDifferentialPrivacy()) {
       PrivacyGuarantee.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
-    } else if (defined.isPrivate()) {
+    } else {
+      say("%s --epsilon 8 adds it.", PrivacyGuarantee.WITHOUT_NOISE);
       int unused =
           shares.stream()
               .mapToInt(own -> own.train().size() - own.fit(defined).train().size())
@@ -172,18 +185,48 @@ public record Demo(
           TrainedModels.of(log, defined, RunModels.after(round, log, defined).orElseThrow());
       Summary summary = Summary.of(view, model);
       summary.print(view, out);
-      describeModel(defined, model);
-      verify(log, defined);
       ObjectNode json = summary.json(view, data.toString());
+      describeModel(defined, model, json);
+      verify(log, defined);
       if (!data.trainBySite().isEmpty()) {
         say("%nEach site adapts the model to its data, and trains alone for comparison ...");
         SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
         sites.print(out);
         json.set("sites", sites.json());
       }
+      Optional<MetricsSummary> verdict = Summary.verdict(view);
+      if (defined.hasDifferentialPrivacy() && verdict.isPresent()) {
+        priceOfNoise(verdict.get()).ifPresent(plain -> json.set("withoutNoise", plain));
+      }
       report.ifPresent(file -> ReportFile.write(file, json));
       printCommands(
           defined, statistics.isPresent() && !data.needsHistograms(), Assessment.of(view));
+      return new Outcome(json, verdict);
+    }
+  }
+
+  /** Repeats the demo without noise, compares the two models, and returns that run's figures. */
+  private Optional<ObjectNode> priceOfNoise(MetricsSummary noisy) throws InterruptedException {
+    say("%nTraining again without noise, for comparison ...");
+    Demo plain =
+        new Demo(
+            given.set(Settings.EPSILON + "=none").orElse("privacy", "true"),
+            dataOptions,
+            directory.resolve("without-noise"),
+            0,
+            Optional.empty(),
+            new PrintWriter(Writer.nullWriter()),
+            _ -> {});
+    try {
+      LocalData data = new LocalData(dataOptions, plain.given);
+      Outcome outcome = plain.train(data, plain.prepare(data));
+      say("  with noise:     %s", noisy);
+      outcome.verdict().ifPresent(verdict -> say("  without noise:  %s", verdict));
+      say("A demo spends no partner's privacy budget.");
+      return Optional.of(outcome.json());
+    } catch (UserError e) {
+      say("These settings and data allow no run without noise: %s", e.getMessage());
+      return Optional.empty();
     }
   }
 
@@ -220,13 +263,13 @@ public record Demo(
     }
   }
 
-  private void describeModel(RunDefinition run, TrainedModel model) {
+  private void describeModel(RunDefinition run, TrainedModel model, ObjectNode json) {
     run.algorithm().remarks(run, model).forEach(out::println);
     try {
       TrainedModel compact = CompactModel.of(model);
-      say(
-          "%nThe model's ONNX file has %s.",
-          Figures.bytes(OnnxFile.size(compact, CoppiceVersion.read())));
+      long bytes = OnnxFile.size(compact, CoppiceVersion.read());
+      json.put("onnxBytes", bytes);
+      say("%nThe model's ONNX file has %s.", Figures.bytes(bytes));
       OnnxFile.adviceOnSize(compact).ifPresent(out::println);
     } catch (IllegalArgumentException e) {
       say("%nThe model has no compact ONNX file: %s", e.getMessage());

@@ -88,10 +88,18 @@ record Summary(
     return document;
   }
 
+  /** How the model that the demo reports does on the test data. */
+  static Optional<MetricsSummary> verdict(RunView view) {
+    return best(view).or(view::newestVerdict);
+  }
+
+  private static Optional<MetricsSummary> best(RunView view) {
+    return view.roundBeforeStall().flatMap(_ -> view.bestRound()).flatMap(RoundProgress::verdict);
+  }
+
   void print(RunView view, PrintWriter out) {
-    Optional<MetricsSummary> best =
-        view.roundBeforeStall().flatMap(_ -> view.bestRound()).flatMap(RoundProgress::verdict);
-    Optional<MetricsSummary> verdict = best.or(view::newestVerdict);
+    Optional<MetricsSummary> best = best(view);
+    Optional<MetricsSummary> verdict = verdict(view);
     out.printf(
         "%nAfter %s: %s.%n",
         count(view.lastClosedRound() + 1, "round"),
