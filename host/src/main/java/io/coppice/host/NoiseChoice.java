@@ -68,11 +68,6 @@ record NoiseChoice(
             "The owners of %s require differential privacy, so each is asked for an exception."
                 .formatted(listed(requiring)));
       }
-      draft
-          .text(Settings.EPSILON)
-          .filter(text -> text.matches("\\d+(\\.\\d+)?") && Double.parseDouble(text) > 0)
-          .flatMap(text -> people.flatMap(count -> tooFew(count, Double.parseDouble(text))))
-          .ifPresent(why -> notes.accept("Warning: " + why));
       return draft;
     }
     List<String> unanswered = names(terms -> terms.need() == Need.UNANSWERED);
@@ -119,6 +114,11 @@ record NoiseChoice(
    */
   void checkPeople(long people, double epsilon) {
     Failures.throwIf(tooFew(people, epsilon), why -> stop(why, epsilon));
+  }
+
+  /** The same as a warning, for an epsilon that the operator has given. */
+  void warnOfPeople(long people, double epsilon, Consumer<String> notes) {
+    tooFew(people, epsilon).ifPresent(why -> notes.accept("Warning: " + why));
   }
 
   private Optional<String> tooFew(long people, double epsilon) {

@@ -20,6 +20,7 @@ import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.SettingsText;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.Shell;
@@ -90,6 +91,9 @@ public final class RunStarter {
   /** Null until the partners are known. */
   private NoiseChoice noise;
 
+  /** Whether the operator has set epsilon, and so accepts a model that the noise may drown. */
+  private boolean isEpsilonGiven;
+
   /**
    * @param sizing of topics that do not exist yet
    * @param out is told what was chosen, and why
@@ -116,6 +120,7 @@ public final class RunStarter {
    */
   public Optional<RunDefinition> start(RunDraft given) throws IOException, InterruptedException {
     RunDraft draft = given.orElse("privacy", "true");
+    isEpsilonGiven = draft.hasDifferentialPrivacy();
     if (options.ifAbsent() && draft.runId().isEmpty()) {
       throw UserError.badInput(
           "--if-absent needs the run's id: add --run, or the key 'run' in the file.");
@@ -170,7 +175,7 @@ public final class RunStarter {
     }
     OptionalDouble inherited =
         previous.filter(RunDefinition::hasDifferentialPrivacy).stream()
-            .mapToDouble(run -> run.definition().getPrivacy().getEpsilon())
+            .mapToDouble(run -> NoiseDefaults.totalEpsilon(run.definition()))
             .findAny();
     noise =
         new NoiseChoice(
@@ -337,17 +342,28 @@ public final class RunStarter {
     cluster.createTopics(sizing);
     notes.forEach(out::println);
     notes.clear();
+    NoisyHistograms.Result found;
     try {
-      NoisyHistograms.Result found =
+      found =
           new StatisticsRun(Log.of(cluster.config()), out).histogramsBefore(id, wanted, lostIds());
-      notes.addAll(found.proposal().notes());
-      choices = NoiseDefaults.counted(choices, draft, found);
-      return NoiseDefaults.afterHistograms(
-          withChoices(DataDefaults.of(draft, own, found.proposal().spec())));
     } catch (UserError e) { // some agents may have paid for the histograms all the same
       notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
       return NoiseDefaults.afterHistograms(alone);
     }
+    notes.addAll(found.proposal().notes());
+    choices = NoiseDefaults.counted(choices, draft, found);
+    RunDraft training =
+        NoiseDefaults.afterHistograms(
+            withChoices(DataDefaults.of(draft, own, found.proposal().spec())));
+    double epsilon = NoiseDefaults.totalEpsilon(complete(training, id));
+    if (isEpsilonGiven || options.people().isPresent()) {
+      noise.warnOfPeople(found.people(), epsilon, notes::add);
+    } else {
+      noise
+          .after(GaussianAccountant.muSquared(wanted.getPrivacy().getEpsilon()))
+          .checkPeople(found.people(), epsilon);
+    }
+    return training;
   }
 
   private RunDraft suit(RunDraft draft, Dataset own, DataSpec proposed, int samples, int ofAgent) {
@@ -371,7 +387,7 @@ public final class RunStarter {
 
   private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
     PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
-    out.printf("%s%n%n", noise.allowance(run.definition().getPrivacy().getEpsilon()));
+    out.printf("%s%n%n", noise.allowance(NoiseDefaults.totalEpsilon(run.definition())));
   }
 
   private void tellOfNoNoise(RunDefinition run) {

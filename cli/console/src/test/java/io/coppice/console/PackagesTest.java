@@ -11,6 +11,7 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
+import java.time.LocalDate;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -31,17 +32,19 @@ class PackagesTest {
   void onlyCodeThatStartsOrReportsAnAlgorithmNamesIt() {
     Map<String, String> allowed =
         Map.of(
+            "dpsgd", "NoiseDefaults",
             "solve", "RunDraft",
             "statistics",
-                "RunDraft|StatisticsRun|Demo|VerifiedStatistics|StatisticsCommand|ResultCommand|AuditController");
+                "RunDraft|NoiseDefaults|StatisticsRun|Demo|VerifiedStatistics|StatisticsCommand|AuditController");
     assertThat(Algorithm.all()).hasSizeGreaterThanOrEqualTo(4);
     for (Algorithm algorithm : Algorithm.all()) {
       String own = algorithm.getClass().getPackageName();
+      String family = own.substring(own.lastIndexOf('.') + 1);
       noClasses()
           .that()
           .resideOutsideOfPackage(own)
           .and()
-          .haveNameNotMatching(".*\\.(" + allowed.getOrDefault(algorithm.name(), "") + ")")
+          .haveNameNotMatching(".*\\.(" + allowed.getOrDefault(family, "") + ")")
           .should()
           .dependOnClassesThat()
           .resideInAPackage(own)
@@ -54,11 +57,13 @@ class PackagesTest {
     noClasses()
         .that()
         .haveNameMatching(
-            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|Budget|CohortHistory)\\b.*")
+            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|RunConsent|Budget|CohortHistory)\\b.*")
         .should()
         .dependOnClassesThat()
         .haveNameMatching(
-            "java\\.(io|nio\\.file|net|time)\\..*|.*\\.(System|Log|PartnerHome|ConsentStore|ConsentPolicy)")
+            "java\\.(io|nio\\.file|net|time)\\.(?!LocalDate$).*|.*\\.(System|Log|PartnerHome|ConsentStore|ConsentPolicy)")
+        .orShould()
+        .callMethod(LocalDate.class, "now")
         .check(PRODUCT);
   }
 

@@ -204,7 +204,8 @@ public record Budget(Map<Key, Rounds> lines) {
             .formatted(
                 run.id(),
                 GaussianAccountant.epsilonText(
-                    GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon())),
+                    GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon())
+                        + run.algorithm().muSquaredOfTraining(run)),
                 others.isEmpty() ? "" : together,
                 String.valueOf(limit.epsilon).replaceFirst("\\.0$", "")));
   }

@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -170,8 +171,9 @@ public final class ConsentPolicy {
 
   /**
    * Charges a run to the people who can afford it, if the budget counts per person. Call it after
-   * {@link #decideData}. The others' samples lose their label, so they add nothing to any sum. They
-   * are still computed, because the agent's speed would otherwise tell how many there are.
+   * {@link #decideData}. The others add nothing to any sum. In training, their samples lose their
+   * label but are still computed, because the agent's speed would otherwise tell how many there
+   * are.
    *
    * @throws RefusedException if the budget's files are unusable
    */
@@ -195,7 +197,9 @@ public final class ConsentPolicy {
           "Run %s leaves out %s without an identifier, because nobody knows what they have spent."
               .formatted(run.id(), Figures.count(data.size() - named.length, "sample")));
     }
-    return data.unlabelling(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
+    IntPredicate isPaid = i -> data.isNamed(i) && admitted.contains(data.person(i));
+    // Counts also take samples without a label.
+    return run.hasExactSums() ? data.where(isPaid) : data.unlabelling(isPaid.negate());
   }
 
   private Set<Long> admit(RunDefinition run, String identifier, Set<Long> present) {

@@ -446,6 +446,9 @@ public final class ConsentRules {
     boolean isPerPerson = data.schema().filter(ExpectedSchema::hasIdentifier).isPresent();
     Budget changed = state.budget().reserve(run, data.endedRuns(), isPerPerson);
     double needed = changed.needed(run);
+    if (!changed.hasSpent(run)) { // one question should cover statistics and their training
+      needed += run.algorithm().muSquaredOfTraining(run);
+    }
     if (isAffordable(needed)) {
       state = state.with(changed).with(state.runs().without(run));
       return Optional.empty();

@@ -7,6 +7,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.LocalPartners;
+import io.coppice.run.draft.NoiseDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.schemas.EarlierRound;
@@ -84,6 +85,17 @@ final class Clinic {
 
   /** What {@code run start} defines for these data, and these {@code KEY=VALUE} settings. */
   RunDefinition run(String id, String... settings) {
+    return define(id, draft(settings));
+  }
+
+  /** The noisy statistics before such a run. */
+  RunDefinition histograms(String id, String... settings) {
+    RunDraft given = given(settings);
+    var question = NoiseDefaults.question(given, known, known.spec(), _ -> {}).orElseThrow();
+    return define(id, NoiseDefaults.histograms(given, question));
+  }
+
+  RunDraft draft(String... settings) {
     RunDraft given = given(settings);
     RunDraft draft = DataDefaults.of(given, known, known.proposal().spec());
     for (Choice choice : TrainingDefaults.of(draft, known, 600, 200)) {
@@ -92,7 +104,7 @@ final class Clinic {
               ? draft.orElse(choice.key(), choice.value())
               : draft;
     }
-    return define(id, draft);
+    return draft;
   }
 
   /** The same with {@code --from}. */

@@ -3,13 +3,19 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Histograms;
+import io.coppice.run.draft.NoiseDefaults;
+import io.coppice.run.draft.RunDraft;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.KeeperKeys;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -91,6 +97,40 @@ class PersonBudgetsTest {
         .contains(
             "Run month-12 uses 2,000 of your 10,000 people; the others have spent their budget. The operator does not learn that.");
     assertThat(clinic.consent().noiseTerms(Set.of(), true).spent()).isZero();
+  }
+
+  @Test
+  void histogramsCountNobodyWhoseBudgetIsSpent() throws IOException {
+    train(clinic.run("all", "privacy.epsilon=8"));
+    assertThat(counted(clinic.histograms("none-left", QUARTER))).isZero();
+    export(IntStream.range(0, 230), 0);
+    // A column, the label and the number of people.
+    assertThat(counted(clinic.histograms("thirty", QUARTER)))
+        .isEqualTo(3 * 30 * NoisyHistograms.PERSON);
+  }
+
+  private long counted(RunDefinition run) {
+    clinic.decide(run).enforce();
+    AgentData own =
+        clinic.data().samplesFor(run).choosing(all -> clinic.consent().withinBudgets(run, all));
+    Dataset data = run.algorithm().prepare(run, own, _ -> {}).train();
+    return Arrays.stream(data.records())
+        .map(person -> new Histograms().sum(run, data.subset(person), List.of()))
+        .flatMapToLong(Arrays::stream)
+        .sum();
+  }
+
+  @Test
+  void oneQuestionCoversHistogramsAndTheirTraining() throws IOException {
+    clinic.options("");
+    train(clinic.run("first", "privacy.epsilon=7.5"));
+    RunDefinition histograms = clinic.histograms("second-statistics", QUARTER);
+    assertThat(clinic.decide(histograms)).isInstanceOf(Decision.Ask.class);
+    clinic.home.rememberLimit(clinic.consent().state().runs().details(histograms).getFirst());
+    clinic.decide(histograms).enforce();
+    send(histograms, 0, 1).enforce();
+    RunDraft training = NoiseDefaults.afterHistograms(clinic.draft(QUARTER));
+    assertThat(clinic.decide(clinic.define("second", training))).isInstanceOf(Decision.Join.class);
   }
 
   @Test

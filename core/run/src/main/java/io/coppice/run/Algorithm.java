@@ -48,6 +48,11 @@ public interface Algorithm {
     return false;
   }
 
+  /** The mu squared of the training that a run with noise prepares; 0 if it prepares none. */
+  default double muSquaredOfTraining(RunDefinition run) {
+    return 0;
+  }
+
   /** Whether class weights shift the logits as theory says, so that offsets can undo them. */
   default boolean followsClassWeights() {
     return true;

@@ -54,6 +54,11 @@ public final class NoiseDefaults {
         && !draft.text("model.loss").equals(Optional.of("bce"));
   }
 
+  /** Whether a definition trains as these defaults do. */
+  static boolean areIn(TrainingRun run) {
+    return TableDpSgd.isOf(run);
+  }
+
   /** For a draft that they {@link #suit}, while nobody has counted the people. */
   static List<Choice> choices() {
     return List.of(
@@ -112,8 +117,7 @@ public final class NoiseDefaults {
   /** A copy of a draft with the epsilon that its {@link #histograms} leave for training. */
   public static RunDraft afterHistograms(RunDraft draft) {
     double spent = ofHistograms(draft);
-    double left =
-        GaussianAccountant.muSquared(epsilon(draft)) - GaussianAccountant.muSquared(spent);
+    double left = Histograms.ofTraining(GaussianAccountant.muSquared(spent));
     return draft.orElse(STATISTICS_EPSILON, "" + spent).set(EPSILON + "=" + roundedDown(left));
   }
 
@@ -142,7 +146,7 @@ public final class NoiseDefaults {
    */
   static RunDraft continuing(RunDraft draft, RunDefinition earlier) {
     TrainingRun run = earlier.definition();
-    boolean wasTable = TableDpSgd.isOf(run);
+    boolean wasTable = areIn(run);
     boolean isTable =
         !earlier.hasDifferentialPrivacy()
             && ImportedNetwork.isBuiltIn(run)
@@ -161,10 +165,17 @@ public final class NoiseDefaults {
       next = next.orElse("training.weight-decay", "0");
     }
     if (earlier.hasDifferentialPrivacy() && run.getPrivacy().getStatisticsEpsilon() != null) {
-      double total =
-          GaussianAccountant.epsilon(GaussianAccountant.muSquared(run), GaussianAccountant.DELTA);
-      next = next.orValue(EPSILON, Math.round(100 * total) / 100.0);
+      next = next.orValue(EPSILON, totalEpsilon(run));
     }
     return next;
+  }
+
+  /**
+   * The epsilon that the operator chose for a run with noise, before histograms took their part.
+   */
+  public static double totalEpsilon(TrainingRun run) {
+    double total =
+        GaussianAccountant.epsilon(GaussianAccountant.muSquared(run), GaussianAccountant.DELTA);
+    return Math.round(100 * total) / 100.0;
   }
 }

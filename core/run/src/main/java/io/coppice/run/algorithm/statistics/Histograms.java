@@ -28,6 +28,11 @@ public final class Histograms extends SumAlgorithm {
   /** Their part of the mu squared that statistics and training spend together. */
   public static final double SHARE = 0.1;
 
+  /** The mu squared of the training that follows histograms with this one. */
+  public static double ofTraining(double muSquared) {
+    return muSquared * (1 - SHARE) / SHARE;
+  }
+
   @Override
   public String name() {
     return NAME;
@@ -41,6 +46,11 @@ public final class Histograms extends SumAlgorithm {
   @Override
   public boolean precedes(RunDefinition run, String training) {
     return Statistics.isBefore(run, training);
+  }
+
+  @Override
+  public double muSquaredOfTraining(RunDefinition run) {
+    return ofTraining(GaussianAccountant.muSquared(run.definition()));
   }
 
   @Override
