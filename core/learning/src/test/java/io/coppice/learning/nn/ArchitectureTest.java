@@ -98,7 +98,7 @@ class ArchitectureTest {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
             "There is no network \"resnet\"; choose from conv2, conv4, dscnn, lenet5, logistic,"
-                + " mlp, resnet18, tabular, vgg11.");
+                + " mlp, resnet18, shallow, tabular, vgg11.");
   }
 
   @Test

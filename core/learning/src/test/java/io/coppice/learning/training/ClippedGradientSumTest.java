@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -118,6 +119,43 @@ class ClippedGradientSumTest {
     Dataset unknown =
         all.fitByRecord(crafted.with(List.of("a", "b"), List.of()), new Shape(1, 1, 1));
     assertThat(sum(network, unknown, model, Mask.full(network.layout()))).containsOnly(0);
+  }
+
+  /** People have one to five rows, and some have wild values or a class that the run lacks. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3, 4, 5, 6})
+  void aPersonAddsALimitedPartWhateverTheClassWeights(int seed) throws IOException {
+    Random random = new Random(seed);
+    Dataset all =
+        table(
+            "patient,x,label",
+            100,
+            _ ->
+                "P%d,%s,%s"
+                    .formatted(
+                        random.nextInt(40),
+                        random.nextGaussian() * (random.nextInt(10) == 0 ? 1e30 : 1),
+                        "abcd".charAt(random.nextInt(4))));
+    DataSpec spec = all.spec().withoutRamps().with(List.of("a", "b", "c"), List.of());
+    Dataset data = all.fitByRecord(spec, new Shape(1, 1, 1));
+    List<Double> weights = random.doubles(3, -3, 3).map(x -> Math.pow(10, x)).boxed().toList();
+    Architecture network = new Architecture("shallow", 1, 1, 1, 3);
+    float[] model = InitialParameters.of(network, seed);
+    LocalTrainer trainer = new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1);
+    Function<Dataset, long[]> sum =
+        rows ->
+            ClippedGradientSum.byError(
+                    trainer, rows, model, Mask.full(network.layout()), REACH, weights)
+                .numbers();
+
+    long[] with = sum.apply(data);
+    double longest = 0;
+    for (int[] person : data.records()) {
+      long[] change = sum.apply(data.where(row -> Arrays.binarySearch(person, row) < 0));
+      Arrays.setAll(change, i -> with[i] - change[i]);
+      longest = Math.max(longest, length(change));
+    }
+    assertThat(longest).isBetween(0.5 * REACH, REACH);
   }
 
   @Test
