@@ -36,6 +36,10 @@ def found(trial, coppice, own, test, bits_per_second=None):
     partners, links = [], []
     for name, data in zip(PARTNERS, own):
         options = ["--data", data, "--max-epsilon", "none"]
+        # What --noise optional and --trust-operator store. Older versions lack these options.
+        (trial.directory / name).mkdir()
+        (trial.directory / name / "noise").write_text("no\n")
+        (trial.directory / name / "any-recipe").write_text("yes\n")
         if bits_per_second:
             links.append(trial.enter_context(ThinLink(port, bits_per_second)))
             options += ["--proxy", f"http://{links[-1].address}"]

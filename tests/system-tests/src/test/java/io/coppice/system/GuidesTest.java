@@ -53,11 +53,10 @@ class GuidesTest extends CoalitionStory {
             reader.file("patients.csv"),
             head,
             rows.subList(150 * joins.size(), 150 * (joins.size() + 1)));
-        accept(name, join.replace("clinic-a", name), "no");
+        accept(name, join.replace("clinic-a", name));
       }
       joins.values().forEach(partner -> partner.await("Ready."));
-      assertThat(operator.shell(guide.next("run start") + " --rounds 5"))
-          .contains("Run tumours-1 is finished");
+      assertThat(operator.shell(guide.next("run start"))).contains("Run tumours-1 is finished");
       assertThat(reader.shell(guide.next("result")))
           .contains("Run tumours-1 is verified.", "On patients.csv");
       awaitFile("clinic-a/current/model.onnx");
@@ -74,19 +73,21 @@ class GuidesTest extends CoalitionStory {
     }
   }
 
-  private void series() {
+  private void series() throws IOException {
     try (Guide guide = new Guide("docs/series.md")) {
       assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");
       awaitEnd("tumours-2");
       operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
+      agree("At least 2 other runs have used the same data");
       awaitEnd("tumours-3");
       assertThat(operator.shell(guide.next("--dry-run"))).contains("newest.csv");
     }
   }
 
-  private void thinLinks() {
+  private void thinLinks() throws IOException {
     try (Guide guide = new Guide("docs/thin-links.md")) {
       operator.shell(guide.next("run start"));
+      agree("rounds 3");
       awaitEnd("tumours-4");
     }
   }
@@ -124,10 +125,17 @@ class GuidesTest extends CoalitionStory {
     }
   }
 
-  private void accept(String name, String join, String trustsWeights) throws IOException {
+  private void accept(String name, String join) throws IOException {
     Files.copy(operator.file(name + ".invitation"), reader.file(name + ".invitation"));
     joins.put(reader, reader.type(join));
-    joins.get(reader).answer("yes", "yes", trustsWeights);
+    joins.get(reader).answer("no", "yes", "yes"); // no noise, the same words, and consent
+  }
+
+  private void agree(String question) throws IOException {
+    for (Command join : joins.values()) {
+      join.await(question);
+      join.answer("yes");
+    }
   }
 
   private void awaitFile(String name) {

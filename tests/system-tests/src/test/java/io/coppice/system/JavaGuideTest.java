@@ -58,7 +58,7 @@ class JavaGuideTest extends CoalitionStory {
       example.await("Not everybody has joined");
       found(HEAD, _ -> patients(), "clinic-b", "clinic-c");
       start(
-          "--run heart-1 --model logistic --rounds 3 --epsilon 7 --data "
+          "--run heart-1 --model logistic --epsilon 7 --data "
               + clinic.file("patients.csv"));
 
       example.await("Predicted: ill {");

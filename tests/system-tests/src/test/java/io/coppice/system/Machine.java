@@ -133,7 +133,8 @@ final class Machine implements AutoCloseable {
       return process.exitValue();
     }
 
-    private String succeed() {
+    /** Waits for a good end, and returns what the command has printed. */
+    String succeed() {
       assertThat(exitCode()).as("%s%n%s", this, output()).isZero();
       return output();
     }

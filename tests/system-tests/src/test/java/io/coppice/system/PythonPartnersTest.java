@@ -353,7 +353,8 @@ class PythonPartnersTest {
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     // 'coppice join' takes over the answers that a script has got.
     cluster.await("north has answered", () -> output("north").contains("takes part"));
-    for (String file : List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK)) {
+    for (String file :
+        List.of("sets.txt", "consent", PartnerHome.ANY_NETWORK, PartnerHome.ANY_RECIPE)) {
       Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
     }
     List<String> join =

@@ -138,7 +138,7 @@ class SeparateServicesTest {
     String common = " --http-port 0 --key-file %s.pem --partners %s".formatted(own, file(list));
     String keeper = "--partner %s --directory %s".formatted(partner, own);
     String agent =
-        "--id %s-agent --data %s.csv --privacy required --run may-statistics,may,june,july,august,stolen"
+        "--id %s-agent --data %s.csv --any-settings --privacy required --run may-statistics,may,june,july,august,stolen"
             .formatted(partner, own);
     programs.put(
         partner,

@@ -56,7 +56,7 @@ class StatisticsTest extends CoalitionStory {
     newStatisticsAreNoModel();
     newFiguresNeedAYes(north);
     soDoOtherFigures();
-    epsilonMeansNoStatistics(north);
+    oneOwnerCanRequireNoise(north);
   }
 
   private void newStatisticsAreNoModel() {
@@ -100,13 +100,16 @@ class StatisticsTest extends CoalitionStory {
     command("run finish crafted");
   }
 
-  private void epsilonMeansNoStatistics(Machine north) {
-    north.run("join", "--max-epsilon", "8 always");
-    assertThat(train("--run exact"))
+  private void oneOwnerCanRequireNoise(Machine north) throws Exception {
+    north.run("join", "--noise", "required");
+    Machine.Command exact =
+        operator.type("coppice run start --run exact --epsilon none --data north.csv");
+    joins.get(north).await("You require differential privacy");
+    joins.get(north).answer("no");
+    assertThat(exact.succeed())
         .contains("north-agent does not take part: its owner's limit", "come from --data alone");
     awaitStatus("exact-statistics", "is finished");
     assertThat(command("run status exact-statistics")).contains("0 of 3 are closed");
-    assertThat(train("--run noisy --set privacy.epsilon=8")).contains("use public data");
-    assertThat(command("run list")).doesNotContain("noisy-statistics");
+    assertThat(train("--run noisy --epsilon 8")).contains("The noisy histograms are verified");
   }
 }

@@ -322,7 +322,7 @@ class TwelveMonthsTest extends CoalitionStory {
 
   private void noise() throws IOException {
     assertThat(start("--from last:tumours-1 --set privacy.epsilon=8"))
-        .contains("Follows from privacy.epsilon", "Records of tumours-1, ", "allows 1 run like");
+        .contains("Follows from privacy.epsilon", "Records of tumours-1, ", "allow 1 run like");
     awaitEnd("tumours-11");
     joins
         .get(east)
@@ -339,11 +339,15 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(OnnxFile.read(operator.file("noisy/model.onnx")).privacy())
         .contains("epsilon 8, delta 1e-5", "are not protected");
 
-    start("--from last:tumours-1");
+    assertThat(
+            attempt("run start --from last:tumours-1 --coalition", operator.file("coalition"))
+                .err())
+        .contains("does not allow a run with epsilon 8", "--epsilon 8");
+    start("--from last:tumours-1 --epsilon 8");
     // Partners accept any weights under noise. So those must not slip into a run without it.
     start("--from tumours-11 --run bare --set privacy.epsilon=none");
-    awaitStatus("tumours-12", "east-agent does not take part: its owner's limit");
-    joins.get(east).await("Together with tumours-11 that is 12.3, and you allow 8");
+    awaitStatus("tumours-12", "east-agent does not take part: its owner has not answered");
+    joins.get(east).await("Do you allow epsilon 12.3 in all?");
     joins.get(east).await("that run had noise, so partners accepted any weights");
   }
 

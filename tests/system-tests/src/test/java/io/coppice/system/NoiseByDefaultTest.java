@@ -1,0 +1,133 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.system.Machine.Command;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Three hospitals with 150 patients each press Enter when they are asked about noise. */
+@Tag("slow")
+class NoiseByDefaultTest extends CoalitionStory {
+
+  private static final List<String> NAMES = List.of("north", "east", "west");
+
+  private String head;
+  private List<String> rows;
+
+  private void firstDay(String dataOptions) throws IOException {
+    List<String> all = Files.readAllLines(PATIENTS);
+    head = "patient_id," + all.removeFirst();
+    Collections.shuffle(all, new Random(1));
+    rows = IntStream.range(0, all.size()).mapToObj(i -> "P" + i + "," + all.get(i)).toList();
+    write(operator.file("test.csv"), head, rows.subList(0, 99));
+    startHost();
+    operator.run("invite", "north", "east", "west");
+    for (String name : NAMES) {
+      Machine hospital = hospital(name, Map.of());
+      int end = rows.size() - 150 * joins.size();
+      write(hospital.file("patients.csv"), head, rows.subList(end - 150, end));
+      Files.writeString(hospital.file("data.yaml"), dataOptions);
+      startJoin(hospital, "patients.csv").answer("", "yes", "yes");
+    }
+    joins.values().forEach(join -> join.await("Ready."));
+  }
+
+  /** Types the command that follows a line of a refusal. */
+  private Command follow(Command refused, String line) {
+    assertThat(refused.exitCode()).as(refused.output()).isOne();
+    List<String> wayOn = refused.output().lines().dropWhile(one -> !one.contains(line)).toList();
+    assertThat(wayOn).as(refused.output()).isNotEmpty();
+    return operator.type(wayOn.get(1));
+  }
+
+  private void answerAll(String question, String answer) throws IOException {
+    for (Command join : joins.values()) {
+      join.await(question);
+      join.answer(answer);
+    }
+  }
+
+  private void assertQuestions(int each) {
+    assertThat(joins.values())
+        .allSatisfy(
+            join ->
+                assertThat(join.output().lines().filter(line -> line.matches(".*\\[./.]")))
+                    .hasSize(each));
+  }
+
+  @Test
+  void screensLeadToAFirstAndASecondModel() throws Exception {
+    firstDay("");
+    Command refused = operator.type("coppice run start --run tumours-1 --data test.csv");
+    assertThat(follow(refused, "all of the remaining budget").succeed())
+        .contains("It includes the histograms", "allow 1 run like this one");
+    assertThat(refused.output()).contains("people are too few", "No training was started");
+    awaitEnd("tumours-1");
+    awaitEnd("tumours-1-statistics-2");
+    assertThat(command("result tumours-1 --out", operator.file("first")))
+        .containsPattern("AUC (0\\.9[5-9]|1)")
+        .contains("Trained with differential privacy");
+    assertQuestions(3);
+
+    follow(operator.type("coppice run start --from last"), "beyond the budget").succeed();
+    answerAll("Your limit is 8, and this run would exceed it", "yes");
+    awaitEnd("tumours-2");
+    assertThat(command("result tumours-2 --out", operator.file("second")))
+        .containsPattern("AUC (0\\.9[5-9]|1)");
+    assertQuestions(4);
+
+    // One large step on a wide network gives most rows away.
+    Files.writeString(
+        operator.file("probe.yaml"),
+        """
+        rounds: 1
+        model: {network: mlp}
+        training: {local-steps: 1, batch: 5000}
+        pruning: {policy: none}
+        privacy: {epsilon: none}
+        data: {label: class, classes: [benign, malignant], columns: [{name: mean radius, kind: number, mean: 14, deviation: 3.5}]}
+        """);
+    start("--run probe --file " + operator.file("probe.yaml"));
+    answerAll("training.batch 5000", "");
+    NAMES.forEach(name -> awaitStatus("probe", name + "-agent does not take part: its owner's"));
+    assertThat(command("run status probe")).contains("0 of 1");
+  }
+
+  @Test
+  void oneAnswerAllowsAModelWithoutNoise() throws Exception {
+    firstDay("");
+    Command refused =
+        operator.type("coppice run start --run tumours-1 --data test.csv --people 450");
+    Command started = follow(refused, "Without noise");
+    answerAll("Do you agree to these statistics, and to one training", "yes");
+    assertThat(started.succeed()).contains("readers of the log may rebuild rows");
+    awaitEnd("tumours-1");
+    assertQuestions(4);
+  }
+
+  @Test
+  void newPeopleBringTheirOwnBudget() throws Exception {
+    firstDay("identifier: patient_id");
+    assertThat(start("--run month-1 --epsilon 8 --rounds 2 --data " + operator.file("test.csv")))
+        .contains("Each person can be in 1 run like this one");
+    awaitEnd("month-1");
+
+    Machine north = joins.keySet().iterator().next();
+    List<String> grown = Files.readAllLines(north.file("patients.csv"));
+    grown.addAll(rows.subList(99, 119));
+    Files.write(north.file("patients.csv"), grown);
+    reboot(north);
+    joins.get(north).await("Ready.");
+    start("--from last --rounds 2");
+    awaitEnd("month-2");
+    joins.get(north).await("Run month-2 uses 20 of your 170 people");
+  }
+}
