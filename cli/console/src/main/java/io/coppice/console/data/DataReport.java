@@ -10,6 +10,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.ImageFormat;
 import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.draft.DataDefaults;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.yaml.snakeyaml.DumperOptions;
@@ -69,6 +71,9 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
         out);
     out.println();
     printLabels(data, spec, out);
+    if (Images.part(data, 0).isPresent()) {
+      printBoxes(data);
+    }
     if (data.height() > 1) {
       out.printf(
           "%nThe first of the samples of %d x %d x %d, %s:%n%n",
@@ -133,6 +138,22 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
                     decimals(100.0 * entry.getValue() / data.size(), 1) + " %"));
     table.print(out);
     printRest(classes.size(), out);
+  }
+
+  /** Counts the boxes by their longer side, because small objects are the hardest to name. */
+  private void printBoxes(Dataset data) {
+    Map<String, int[]> counts = new TreeMap<>();
+    for (int i = 0; i < data.size(); i++) {
+      int side = Images.part(data, i).orElseThrow().box().longerSide();
+      int size = side < 16 ? 0 : side < 32 ? 1 : side < 96 ? 2 : 3;
+      counts.computeIfAbsent(data.className(i), _ -> new int[4])[size]++;
+    }
+    counts.remove(Images.BACKGROUND);
+    out.printf("%nThe boxes for training, by their longer side in pixels:%n%n");
+    TextTable table = new TextTable(1, "class", "below 16", "16 to 31", "32 to 95", "96 or more");
+    counts.forEach(
+        (name, n) -> table.row(name, count(n[0]), count(n[1]), count(n[2]), count(n[3])));
+    table.print(out);
   }
 
   private static void printRest(int lines, PrintWriter out) {

@@ -217,7 +217,12 @@ public final class LocalData {
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     Partitioner named = UserError.reading("--partition", () -> Partitioners.parse(partition));
     boolean needsMinimum = draft.isPrivate() && !draft.hasDifferentialPrivacy();
-    this.partitioner = needsMinimum ? named.withAtLeast(DisclosureLimits.LEAST_SAMPLES) : named;
+    int least = DisclosureLimits.LEAST_SAMPLES;
+    Partitioner enough = needsMinimum ? named.withAtLeast(least) : named;
+    this.partitioner =
+        needsMinimum && found.grouping().hasCrops()
+            ? UserError.reading("--partition", () -> enough.joiningSites(found, least))
+            : enough;
     this.train = UserError.reading("--partition", () -> partitioner.prepare(found));
     this.sites = new Sites(UserError.reading("--partition", () -> partitioner.sites(train)));
     this.proposal = UserError.reading("--data", train::proposal);
@@ -231,6 +236,15 @@ public final class LocalData {
     this.notes =
         Stream.concat(parts.notes().stream(), proposal.notes().stream())
             .collect(Collectors.toCollection(ArrayList::new));
+    if (needsMinimum && found.grouping().hasCrops()) {
+      sites.samples().keySet().stream()
+          .filter(name -> name.contains(Partitioners.JOINED))
+          .map(
+              name ->
+                  "The sites %s count as one, because a private run needs %d photos of each."
+                      .formatted(name, least))
+          .forEach(notes::add);
+    }
     suit(draft).aboutNetwork().ifPresent(notes::add);
   }
 

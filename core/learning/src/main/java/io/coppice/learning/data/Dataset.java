@@ -226,7 +226,7 @@ public final class Dataset {
                     " All samples with the same %s count as one person. If that is wrong, name the"
                         + " right column with 'together: COLUMN' in data.yaml, or write 'keep: [%1$s]'.",
                     name))
-        .orElse("");
+        .orElse(people.hasCrops() ? " All crops of one photo or track count as one." : "");
   }
 
   /** What counts as one of the {@link #records}, in a sentence. */
@@ -239,8 +239,12 @@ public final class Dataset {
                     "All samples with the same %s count as one record; there are %,d.",
                     name, records().length))
         .orElse(
-            "Each sample counts as one record, so a person with several is protected less. If a"
-                + " column names people, write 'together: COLUMN' in data.yaml.");
+            people.hasCrops()
+                ? format(
+                    "All crops of one photo or track count as one record; there are %,d.",
+                    records().length)
+                : "Each sample counts as one record, so a person with several is protected less. If a"
+                    + " column names people, write 'together: COLUMN' in data.yaml.");
   }
 
   /** The samples in groups that must stay together when the data is divided. */

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.IntToLongFunction;
 import java.util.stream.Collectors;
@@ -36,6 +37,10 @@ public class People {
   }
 
   private Optional<Clips> clips = Optional.empty();
+
+  /** Of each sample, the photo or track that it was cut from. Empty if none was. */
+  private List<OptionalLong> origins = List.of();
+
   private final int size;
   private final IntToLongFunction content;
   protected final Notes notes = new Notes();
@@ -76,13 +81,31 @@ public class People {
     clips = Optional.of(found);
   }
 
+  /**
+   * Makes the crops of one photo or track one person. Call it before the samples are divided.
+   *
+   * @param found for each sample a hash of its origin; empty if it is no crop
+   */
+  public final void countAsOne(List<OptionalLong> found) {
+    origins = found.stream().anyMatch(OptionalLong::isPresent) ? found : List.of();
+  }
+
+  /** Whether some samples were cut from photos or tracks. */
+  public final boolean hasCrops() {
+    return !origins.isEmpty();
+  }
+
   /** See {@link Dataset#person}. */
   public long person(int sample) {
-    return content(sample);
+    return origin(sample);
+  }
+
+  private long origin(int sample) {
+    return hasCrops() ? origins.get(sample).orElse(content(sample)) : content(sample);
   }
 
   protected boolean isNamed(int sample) {
-    return false;
+    return hasCrops() && origins.get(sample).isPresent();
   }
 
   /** The column that names people. */
@@ -125,6 +148,9 @@ public class People {
   protected final synchronized int[] groups() {
     if (groups == null) {
       groups = IntStream.range(0, size).toArray();
+      if (hasCrops()) {
+        join("The crops of one photo or track", this::origin, 1);
+      }
       joinRelated();
       clips.ifPresent(
           own -> {
@@ -157,8 +183,9 @@ public class People {
           what);
       return false;
     }
+    boolean isNews = hasCrops() ? !Arrays.equals(groups, joined) : first.size() < size;
     groups = joined;
-    notes.addIf(first.size() < size, "%s stay together, in %,d groups.", what, first.size());
+    notes.addIf(isNews, "%s stay together, in %,d groups.", what, first.size());
     return true;
   }
 

@@ -105,6 +105,20 @@ record Image(int channels, int height, int width, byte[] pixels, byte[] lowBytes
     return converted;
   }
 
+  /** A part that is inside the image. */
+  Image part(Box box) {
+    Image part = new Image(channels, box.height(), box.width(), isDeep());
+    for (int line = 0; line < channels * part.height; line++) {
+      int from =
+          (line / part.height * height + box.top() + line % part.height) * width + box.left();
+      System.arraycopy(pixels, from, part.pixels, line * part.width, part.width);
+      if (isDeep()) {
+        System.arraycopy(lowBytes, from, part.lowBytes, line * part.width, part.width);
+      }
+    }
+    return part;
+  }
+
   /** A part of the image in another size. */
   Image scaled(Area area, int newHeight, int newWidth) {
     Weights across = Weights.of(area.left, area.width, width, newWidth);

@@ -20,6 +20,7 @@ import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import javax.imageio.ImageIO;
 import javax.imageio.ImageReadParam;
@@ -31,8 +32,13 @@ import javax.imageio.stream.MemoryCacheImageInputStream;
  * A file with an image. Its content shows the format; its name may be wrong.
  *
  * @param name what the user calls it
+ * @param part empty for the whole image
  */
-public record ImageFile(String name, Content content) {
+public record ImageFile(String name, Content content, Optional<Photo.Part> part) {
+
+  public ImageFile(String name, Content content) {
+    this(name, content, Optional.empty());
+  }
 
   /** Opens a file. */
   public interface Content {
@@ -44,7 +50,7 @@ public record ImageFile(String name, Content content) {
 
   /** A file without a usable image. The message is a sentence that names it. */
   static final class UnusableException extends Exception {
-    private UnusableException(ImageFile file, String problem) {
+    UnusableException(ImageFile file, String problem) {
       super(file.name + " " + problem + ".");
     }
   }
@@ -85,6 +91,9 @@ public record ImageFile(String name, Content content) {
 
   /** Its size, without decoding it. */
   Size size() throws UnusableException {
+    if (part.isPresent()) {
+      return part.get().size();
+    }
     return read(
         (reader, orientation) -> {
           int height = reader.getHeight(0);
@@ -99,18 +108,21 @@ public record ImageFile(String name, Content content) {
    * @param side the longer side that it will be scaled to, in pixels
    */
   Image decode(int side) throws UnusableException {
+    if (part.isPresent()) {
+      return part.get().decode(side);
+    }
     return read(
         (reader, orientation) -> {
           // A small file may claim a huge image.
           DataFiles.checkSize(name, 4.0 * reader.getHeight(0) * reader.getWidth(0));
-          ImageReadParam part = reader.getDefaultReadParam();
+          ImageReadParam kept = reader.getDefaultReadParam();
           int step =
               Math.min(reader.getHeight(0), reader.getWidth(0))
                   / Math.max(LEAST_KEPT, OVERSAMPLING * side);
           if (step > 1 && reader.getFormatName().matches("(?i)jpe?g|png")) {
-            part.setSourceSubsampling(step, step, step / 2, step / 2);
+            kept.setSourceSubsampling(step, step, step / 2, step / 2);
           }
-          return ImageColours.of(reader.read(0, part)).turned(orientation);
+          return ImageColours.of(reader.read(0, kept)).turned(orientation);
         });
   }
 

@@ -16,15 +16,21 @@ import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.image.ImageFile.Size;
 import io.coppice.learning.data.image.ImageFile.UnusableException;
 import io.coppice.learning.random.SplitMix64;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.IntToLongFunction;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
@@ -38,6 +44,15 @@ public final class Images implements Samples {
   /** Large photos get the size of their usual network at once, so they are decoded only once. */
   public static final int PHOTO_SIDE = 96;
 
+  /** The class of crops without an object. A model that has it was trained on crops. */
+  public static final String BACKGROUND = "background";
+
+  /** The folder for saved crops that have no class yet. */
+  public static final String UNSORTED = "unsorted";
+
+  /** What the saved crops of one track have in their names. */
+  public static final Pattern TRACK = Pattern.compile("track-\\d+-\\p{XDigit}{8}");
+
   private static final int SCALING_SAMPLES = 1000;
 
   /** With a smaller one, the images of a partner with other light would become huge inputs. */
@@ -50,7 +65,17 @@ public final class Images implements Samples {
    * @param place start of a message about the sample
    * @param row in its table, and in the columns with names
    */
-  public record Sample(ImageFile file, String className, String place, int row) {}
+  public record Sample(ImageFile file, String className, String place, int row) {
+
+    /** A hash of the photo or track that it was cut from; empty for other images. */
+    OptionalLong origin() {
+      if (file.part().isPresent()) {
+        return OptionalLong.of(file.part().get().photo().hash());
+      }
+      Matcher track = TRACK.matcher(file.name());
+      return track.find() ? OptionalLong.of(SplitMix64.seed(track.group())) : OptionalLong.empty();
+    }
+  }
 
   /**
    * What a network takes.
@@ -159,6 +184,7 @@ public final class Images implements Samples {
     int[] rows = kept.stream().mapToInt(Sample::row).toArray();
     People people = grouping.apply(rows, i -> hashes[i]);
     people.keepTogether(new VideoFrames(kept, pixels.high()));
+    people.countAsOne(kept.stream().map(Sample::origin).toList());
     Labels found = labels.build();
     Dataset.Shape shape = new Dataset.Shape(channels, size.height(), size.width(), found.outputs());
     return new Dataset(shape, new Images(kept, format, pixels, advice, null), found, people)
@@ -169,6 +195,46 @@ public final class Images implements Samples {
   /** The same for images that name no people. */
   public static Dataset read(List<Sample> samples) {
     return read(samples, (rows, content) -> new People(rows.length, content));
+  }
+
+  /**
+   * The regions of each image, as samples without people.
+   *
+   * @param data images as they were read
+   * @param areObjects whether a network sees the {@linkplain Box#crop crop} of each region
+   * @throws DataFormatException if the data are no image files, or no region is inside any
+   */
+  public static Dataset regions(Dataset data, Map<String, Box> regions, boolean areObjects) {
+    if (files(data).isEmpty() || part(data, 0).isPresent()) {
+      throw new DataFormatException("Regions need image files without labelled boxes.");
+    }
+    List<Sample> parts = new ArrayList<>();
+    for (Sample whole : files(data)) {
+      Photo photo = new Photo(whole.file);
+      regions.forEach(
+          (name, box) ->
+              parts.add(
+                  new Sample(photo.part(box, areObjects, name), whole.className, whole.place, 0)));
+    }
+    return read(parts).noting(data.notes());
+  }
+
+  /** Where in its photo a sample is; empty if it is a whole image. */
+  public static Optional<Photo.Part> part(Dataset data, int sample) {
+    List<Sample> files = files(data);
+    return files.isEmpty() ? Optional.empty() : files.get(data.position(sample)).file.part();
+  }
+
+  /** None unless the data are image files as they were read. */
+  private static List<Sample> files(Dataset data) {
+    return data.samples() instanceof Images images ? images.samples : List.of();
+  }
+
+  /** Of each image file, its width divided by its height. */
+  public static DoubleStream proportions(Dataset data) {
+    return files(data).parallelStream()
+        .flatMap(Images::size)
+        .mapToDouble(size -> (double) size.width() / size.height());
   }
 
   /** Many scanners write 12 bits into files with 16. */

@@ -38,6 +38,11 @@ public interface Partitioner {
     return Map.of();
   }
 
+  /** The same, but a site with fewer people than this joins the next larger one. */
+  default Partitioner joiningSites(Dataset data, int people) {
+    return this;
+  }
+
   /** The same, but shares of random size have at least so many samples. */
   default Partitioner withAtLeast(int samples) {
     return this;

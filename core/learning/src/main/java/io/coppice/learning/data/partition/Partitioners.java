@@ -15,6 +15,8 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
@@ -22,6 +24,9 @@ import java.util.stream.Stream;
 
 /** The ways to divide samples among agents. */
 public final class Partitioners {
+
+  /** Stands between the names of sites that count as one. */
+  public static final String JOINED = " + ";
 
   private Partitioners() {}
 
@@ -37,7 +42,7 @@ public final class Partitioners {
       return Partitioners::iid;
     }
     if (name.startsWith("by:")) {
-      return new GroupPartitioner(name.substring("by:".length()));
+      return new GroupPartitioner(name.substring("by:".length()), Map.of());
     }
     if (name.startsWith("dirichlet:")) {
       return new DirichletPartitioner(alpha(name));
@@ -101,8 +106,38 @@ public final class Partitioners {
     return classes;
   }
 
-  /** Keeps samples with the same value in a column together. Each agent gets some of the values. */
-  private record GroupPartitioner(String column) implements Partitioner {
+  /**
+   * Keeps samples with the same value in a column together. Each agent gets some of the values.
+   *
+   * @param joined the common name of values that count as one site
+   */
+  private record GroupPartitioner(String column, Map<String, String> joined)
+      implements Partitioner {
+
+    @Override
+    public Partitioner joiningSites(Dataset data, int people) {
+      List<int[]> sites = new ArrayList<>(sites(data).values());
+      Comparator<int[]> bySize = Comparator.comparing(own -> data.subset(own).people());
+      sites.sort(bySize);
+      Map<String, String> names = new HashMap<>();
+      while (sites.size() > 1 && data.subset(sites.getFirst()).people() < people) {
+        int[] both =
+            IntStream.concat(Arrays.stream(sites.removeFirst()), Arrays.stream(sites.removeFirst()))
+                .toArray();
+        Set<String> values = new TreeSet<>();
+        Arrays.stream(both).forEach(i -> values.add(site(data, i)));
+        values.forEach(value -> names.put(value, String.join(JOINED, values)));
+        sites.add(both);
+        sites.sort(bySize);
+      }
+      return new GroupPartitioner(column, names);
+    }
+
+    private String site(Dataset data, int sample) {
+      String value = data.cell(sample, column);
+      String name = value.isEmpty() ? "(no " + column + ")" : value;
+      return joined.getOrDefault(name, name);
+    }
 
     @Override
     public Dataset prepare(Dataset data) {
@@ -113,9 +148,8 @@ public final class Partitioners {
     public Map<String, int[]> sites(Dataset data) {
       Map<String, Integer> first = new HashMap<>();
       Map<String, int[]> sites = new LinkedHashMap<>();
-      for (int[] own : data.groupedBy(i -> first.computeIfAbsent(data.cell(i, column), _ -> i))) {
-        String name = data.cell(own[0], column);
-        sites.put(name.isEmpty() ? "(no " + column + ")" : name, own);
+      for (int[] own : data.groupedBy(i -> first.computeIfAbsent(site(data, i), _ -> i))) {
+        sites.put(site(data, own[0]), own);
       }
       return sites;
     }

@@ -93,6 +93,7 @@ public final class Datasets {
    *   <li>arrays of NumPy: an {@code .npz} file, or a directory of {@code .npy} files
    *   <li>images: a directory with a directory per class, or with two such directories, {@code
    *       train} and {@code test}
+   *   <li>photos with boxes in YOLO, COCO or Pascal VOC format; the samples are their crops
    *   <li>MNIST and CIFAR-10
    * </ul>
    *
@@ -142,7 +143,9 @@ public final class Datasets {
           }
           Optional<Dataset> images =
               window == 0 && Files.isDirectory(path)
-                  ? ImageFolders.in(path).toPredict()
+                  ? Optional.of(ImageFolders.in(path))
+                      .filter(folders -> BoxFolders.in(path, folders).isEmpty())
+                      .flatMap(ImageFolders::toPredict)
                   : Optional.empty();
           if (images.isPresent()) {
             return images.get();

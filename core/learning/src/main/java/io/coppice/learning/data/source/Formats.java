@@ -80,15 +80,17 @@ final class Formats {
 
   private static DataSource ofDirectory(Path directory, Function<Path, TableOptions> optionsIn) {
     ImageFolders images = ImageFolders.in(directory);
-    if (images.haveClasses()) {
+    Optional<BoxFolders> boxes = BoxFolders.in(directory, images);
+    if (boxes.isPresent() || images.haveClasses()) {
       for (Path file : ending(DataFiles.children(directory), TABLES)) {
         try {
           images.consider(TableReader.read(List.of(file), optionsIn.apply(directory), true));
         } catch (DataFormatException e) {
           // The images need no table, and a note names this one as left out.
+          boxes.ifPresent(own -> own.leaveOut(e.getMessage()));
         }
       }
-      return images.source();
+      return boxes.map(BoxFolders::source).orElseGet(images::source);
     }
     TableOptions options = optionsIn.apply(directory);
     Function<List<Path>, Dataset> tables =
@@ -152,7 +154,7 @@ final class Formats {
     }
     throw new DataFormatException(
         "%s has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a"
-            + " directory of images per class, and the files of MNIST and CIFAR-10.",
+            + " directory of images per class, boxes in YOLO, COCO or Pascal VOC format, and the files of MNIST and CIFAR-10.",
         directory);
   }
 

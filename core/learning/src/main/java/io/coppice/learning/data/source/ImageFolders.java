@@ -72,8 +72,10 @@ final class ImageFolders {
     /**
      * @param seen folders that were found before. Links can form loops, or multiply a few folders
      *     without end
+     * @param files takes all files that are no images and no clutter, also from folders without
+     *     images
      */
-    static Folder scan(Path path, Set<Path> seen) {
+    static Folder scan(Path path, Set<Path> seen, List<Path> files) {
       Folder folder =
           new Folder(
               path, new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
@@ -83,11 +85,15 @@ final class ImageFolders {
         if (isOther || entry.getFileName().toString().matches(CLUTTER)) {
           folder.others.add(entry);
         } else if (!isFolder) {
-          (ImageFile.at(entry, entry.toString()).isImage() ? folder.images : folder.others)
-              .add(entry);
+          if (ImageFile.at(entry, entry.toString()).isImage()) {
+            folder.images.add(entry);
+          } else {
+            folder.others.add(entry);
+            files.add(entry);
+          }
         } else {
           Optional<Folder> inner =
-              seen.add(real(entry)) ? Optional.of(scan(entry, seen)) : Optional.empty();
+              seen.add(real(entry)) ? Optional.of(scan(entry, seen, files)) : Optional.empty();
           inner
               .filter(Folder::hasImages)
               .ifPresentOrElse(folder.folders::add, () -> folder.empty.add(entry));
@@ -182,8 +188,10 @@ final class ImageFolders {
 
   private final List<ImageMetadata> tables = new ArrayList<>();
 
-  private ImageFolders(Folder root) {
-    this.root = root;
+  private final List<Path> otherFiles = new ArrayList<>();
+
+  private ImageFolders(Path directory) {
+    this.root = Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory))), otherFiles);
     this.inmost = root.inmost();
     this.parts =
         inmost.folders.stream()
@@ -193,7 +201,16 @@ final class ImageFolders {
   }
 
   static ImageFolders in(Path directory) {
-    return new ImageFolders(Folder.scan(directory, new HashSet<>(Set.of(Folder.real(directory)))));
+    return new ImageFolders(directory);
+  }
+
+  List<Path> images() {
+    return root.allImages().toList();
+  }
+
+  /** The files at any depth that are no images. */
+  List<Path> otherFiles() {
+    return otherFiles;
   }
 
   /** Takes sites and people from a table, if it names the images. */
@@ -248,11 +265,17 @@ final class ImageFolders {
   private Dataset read(List<Folder> parts) {
     List<Images.Sample> samples = new ArrayList<>();
     Set<Path> masks = new TreeSet<>();
+    List<Path> unsorted = new ArrayList<>();
     for (Folder part : parts) {
       List<Folder> classes = part.inmost().classes();
       checkAreClasses(part, classes);
       checkLevels(classes);
       for (Folder folder : classes) {
+        if (folder.name().equals(Images.UNSORTED)
+            && folder.allImages().anyMatch(path -> Images.TRACK.matcher(path.toString()).find())) {
+          folder.allImages().forEach(unsorted::add);
+          continue;
+        }
         masks.addAll(folder.masks());
         folder
             .allImages()
@@ -262,21 +285,34 @@ final class ImageFolders {
     }
     Notes notes = new Notes();
     leftOut("mask%s", List.copyOf(masks), notes);
-    return decode(samples, notes).noting(notes.list());
+    leftOut("crop%s in " + Images.UNSORTED + ", until you sort them into classes", unsorted, notes);
+    if (!unsorted.isEmpty()
+        && samples.stream().allMatch(sample -> sample.className().equals(Images.BACKGROUND))) {
+      throw new DataFormatException(
+          "The crops in %s have no class yet; move them into a folder for each class, beside that one.",
+          unsorted.getFirst().getParent());
+    }
+    return decode(samples, "folders", notes).noting(notes.list());
   }
 
-  private Dataset decode(List<Images.Sample> samples, Notes notes) {
+  /**
+   * Reads images, with sites and people if a table names them.
+   *
+   * @param labels what gives the classes, for a note
+   */
+  Dataset decode(List<Images.Sample> samples, String labels, Notes notes) {
     for (ImageMetadata table : tables) {
       if (table.covers(samples)) {
         notes.add(
-            "The folders give the classes; %s may add sites and people.", relative(table.file()));
+            "The %s give the classes; %s may add sites and people.",
+            labels, relative(table.file()));
         return table.read(samples);
       }
     }
     notes.addIf(
         !tables.isEmpty(),
         "No table names all %,d images, so their sites and people are unknown; give each a row with its path, such as %s.",
-        samples.size(),
+        samples.stream().map(sample -> sample.file().name()).distinct().count(),
         samples.getFirst().file().name());
     return Images.read(samples, (rows, content) -> NamedPeople.ofImages(samples, rows, content));
   }

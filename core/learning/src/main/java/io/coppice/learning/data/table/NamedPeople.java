@@ -115,7 +115,7 @@ public final class NamedPeople extends People {
 
   @Override
   public long person(int sample) {
-    return person.isPresent() ? name(person.get(), sample) : content(sample);
+    return hasName(sample) ? name(person.get(), sample) : super.person(sample);
   }
 
   /** Capital letters and zeros in front make no other person. A missing value names nobody. */
@@ -130,6 +130,10 @@ public final class NamedPeople extends People {
 
   @Override
   protected boolean isNamed(int sample) {
+    return hasName(sample) || super.isNamed(sample);
+  }
+
+  private boolean hasName(int sample) {
     return person.isPresent() && !isMissing(person.get().text(rows[sample]));
   }
 

@@ -118,6 +118,9 @@ public record TableOptions(
       Object content = new Yaml(new SafeConstructor(PlainYaml.options())).load(in);
       ObjectNode entries =
           MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
+      if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's file
+        entries.retain("together", "identifier", "keep", "ignore");
+      }
       label.ifPresent(name -> entries.put("label", name));
       return MAPPER.readValue(Notation.composed(entries.toString()), TableOptions.class);
     } catch (JsonMappingException e) {

@@ -137,7 +137,7 @@ class DatasetsTest {
         .hasMessage(
             directory
                 + " has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a directory of"
-                + " images per class, and the files of MNIST and CIFAR-10.");
+                + " images per class, boxes in YOLO, COCO or Pascal VOC format, and the files of MNIST and CIFAR-10.");
     Path missing = directory.resolve("missing");
     assertThatThrownBy(() -> Datasets.open(missing, Split.TEST))
         .hasMessage("There is no file or directory " + missing + ".");

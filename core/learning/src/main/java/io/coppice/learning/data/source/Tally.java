@@ -1,0 +1,42 @@
+package io.coppice.learning.data.source;
+
+import static io.coppice.learning.Preconditions.format;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Counts the faults in many files by their kind, and names the first ones of each kind. */
+final class Tally {
+
+  private static final int NAMED = 5;
+
+  private record Kind(String sentence, String noun) {}
+
+  private final Map<Kind, List<String>> places = new LinkedHashMap<>();
+
+  /**
+   * @param sentence without a full stop; its {@code %s} becomes the number and the noun
+   */
+  void add(String sentence, String noun, String place) {
+    places.computeIfAbsent(new Kind(sentence, noun), _ -> new ArrayList<>()).add(place);
+  }
+
+  static String count(int number, String noun) {
+    return format("%,d %s%s", number, noun, number == 1 ? "" : noun.endsWith("x") ? "es" : "s");
+  }
+
+  List<String> notes() {
+    List<String> notes = new ArrayList<>();
+    places.forEach(
+        (kind, all) ->
+            notes.add(
+                format(
+                    "%s (%s%s).",
+                    format(kind.sentence, count(all.size(), kind.noun)),
+                    String.join("; ", all.subList(0, Math.min(NAMED, all.size()))),
+                    all.size() > NAMED ? "; ..." : "")));
+    return notes;
+  }
+}
