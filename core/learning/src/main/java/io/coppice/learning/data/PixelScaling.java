@@ -29,6 +29,12 @@ public record PixelScaling(List<Double> means, List<Double> deviations) {
     return new PixelScaling(Collections.nCopies(channels, 0.0), Collections.nCopies(channels, 1.0));
   }
 
+  /** Turns pixels into values from 0 to 255. */
+  public static PixelScaling bytes(int channels) {
+    return new PixelScaling(
+        Collections.nCopies(channels, 0.0), Collections.nCopies(channels, 1 / 255.0));
+  }
+
   /** Whether it leaves values as they are. */
   public boolean isNone() {
     return equals(none(means.size()));

@@ -69,6 +69,7 @@ public final class DataDefaults {
       boolean isScalingUnknown =
           NetworkFile.preparation(draft).isEmpty()
               && !NetworkFile.scalesInput(draft)
+              && !NetworkFile.expectsBytes(draft)
               && data.samples().areImages();
       return isScalingUnknown && channels == 3
           ? counted.preparing(withAllowedShares(described, draft).scaledBy(PixelScaling.IMAGENET))
@@ -119,6 +120,9 @@ public final class DataDefaults {
 
   /** Windows get no ramps, because they would multiply them. */
   private static DataSpec inputs(DataSpec proposed, Dataset data, RunDraft draft) {
+    if (data.height() > 1 && data.samples().areImages() && NetworkFile.expectsBytes(draft)) {
+      return proposed.scaledBy(PixelScaling.bytes(data.channels()));
+    }
     // A network from a file may be trained already, so it gets pixels as they are.
     boolean takesPixels = data.areResizable() && draft.text(FILE).isPresent();
     if (takesPixels || takesMobileNet(data, draft) || NetworkFile.scalesInput(draft)) {

@@ -3,6 +3,7 @@ package io.coppice.run.draft;
 import static io.coppice.run.settings.Settings.FILE;
 
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.nn.ActivationFunction;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.nn.LayerStack;
@@ -11,6 +12,7 @@ import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 
 /** What the user's ONNX file says, before the draft that names it is complete. */
@@ -60,6 +62,25 @@ final class NetworkFile {
   /** The same factor for all channels is read as an activation. */
   private static boolean scalesPixels(LayerStack stack) {
     return stack.input().height() > 1 && stack.layers().getFirst() instanceof LayerSpec.Activation;
+  }
+
+  /**
+   * Whether the draft's network divides its input by far more than any deviation of pixels from 0
+   * to 1. It then expects them from 0 to 255, as Keras' Rescaling does.
+   */
+  static boolean expectsBytes(RunDraft draft) {
+    double factor = 1;
+    for (LayerSpec layer : layers(draft).map(LayerStack::layers).orElse(List.of())) {
+      if (layer instanceof LayerSpec.Scaling scaling) {
+        factor *= scaling.factors().getFirst();
+      } else if (layer instanceof LayerSpec.Activation line
+          && line.curve() == ActivationFunction.LINE) {
+        factor *= line.a();
+      } else if (!(layer instanceof LayerSpec.Transpose)) {
+        break;
+      }
+    }
+    return Math.abs(factor) < 0.1;
   }
 
   static void checkFits(Shape found, int classes, boolean isNumbered, Path file) {

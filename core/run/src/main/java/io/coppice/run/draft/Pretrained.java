@@ -128,9 +128,22 @@ final class Pretrained {
                         Path.of(draft.text(FILE).orElseThrow()).getFileName(),
                         network.hasHead() ? "its last layer is replaced by" : "it gets",
                         head,
-                        draft.data().scaling().equals(PixelScaling.IMAGENET)
-                            ? " Pixels are scaled as for ImageNet; data.means and data.deviations change that."
-                            : ""));
+                        aboutPixels(draft.data().scaling())));
+  }
+
+  /** A file does not say what it was trained with, and a wrong guess only lowers the accuracy. */
+  private static String aboutPixels(PixelScaling scaling) {
+    String how =
+        scaling.equals(PixelScaling.IMAGENET)
+            ? "are scaled as for ImageNet"
+            : scaling.isNone()
+                ? "go from 0 to 1"
+                : scaling.equals(PixelScaling.bytes(scaling.means().size()))
+                    ? "go from 0 to 255"
+                    : "";
+    return how.isEmpty()
+        ? ""
+        : " Pixels %s; data.means and data.deviations change that.".formatted(how);
   }
 
   /** Says how much of the user's network a cut cannot reach. */

@@ -18,6 +18,8 @@ import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.CachedFile;
@@ -99,6 +101,30 @@ class PretrainedTest {
     assertThat(run.getData().getMeans()).isEqualTo(PixelScaling.IMAGENET.means());
     assertThat(draft.weights(run).apply(1)).isNotEmpty();
     assertThat(draft.aboutNetwork().orElseThrow()).contains("is replaced by a new head for 3");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"127.5, 255", "0.5, 1"})
+  void aFileThatDividesItsInputGetsPixelsInItsRange(float divisor, int white, @TempDir Path other)
+      throws IOException {
+    ModelProto.Builder model = ModelProto.parseFrom(Files.readAllBytes(RESNET)).toBuilder();
+    GraphProto.Builder graph = model.getGraphBuilder();
+    graph.addInitializerBuilder().setName("divisor").setDataType(1).addFloatData(divisor);
+    graph
+        .addNodeBuilder(0)
+        .setOpType("Div")
+        .addInput("raw")
+        .addInput("divisor")
+        .addOutput(graph.getInput(0).getName());
+    graph.getInputBuilder(0).setName("raw");
+    Path file = Files.write(other.resolve("keras.onnx"), model.build().toByteArray());
+
+    RunDraft draft = suited(new RunDraft().set("model.file=" + file), 64, 3);
+
+    float[] pixels = {1, 1, 1};
+    draft.data().scaling().apply(pixels, 0, 1);
+    assertThat(pixels[2]).isCloseTo(white, within(1e-3f));
+    assertThat(draft.aboutNetwork().orElseThrow()).contains("from 0 to " + white + "; data.means");
   }
 
   @ParameterizedTest
