@@ -3,6 +3,7 @@ package io.coppice.partner.card;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.image.Images;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
 import io.coppice.run.view.RunView;
@@ -57,6 +58,9 @@ final class CardPage {
             + (card.path("secureAggregation").asBoolean()
                 ? ". Secure aggregation hides how many samples each has."
                 : ""));
+    if (columns.isEmpty() && card.at("/input/1").asInt() > 1) {
+      fact("Sees", seen(card));
+    }
     int window = card.at("/input/2").asInt();
     fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows");
     fact("Date", card.path("trained").asText().replaceFirst("T.*", ""));
@@ -255,5 +259,18 @@ final class CardPage {
                         : value)
             .toArray();
     html.append(String.format(Locale.ROOT, format, escaped)).append('\n');
+  }
+
+  private static String seen(JsonNode card) {
+    if (card.at("/data/classes")
+        .valueStream()
+        .anyMatch(name -> name.asText().equals(Images.BACKGROUND))) {
+      return "a square around one object. It fails on cameras that gave no photos.";
+    }
+    double ratio = 16.0 / 9 * card.at("/input/1").asInt() / card.at("/input/2").asInt();
+    return card.at("/data/pictures/fit").asText("crop").equals("crop")
+        ? "the middle of a picture, or of a region that you name. Of a 16:9 frame, %d %% is cut off."
+            .formatted(Math.round(100 * (1 - Math.min(ratio, 1 / ratio))))
+        : "the whole picture, or a region that you name.";
   }
 }

@@ -2,7 +2,9 @@ package io.coppice.run.view;
 
 import static io.coppice.learning.Preconditions.unless;
 
+import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.image.Images;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.PruningPolicy;
@@ -66,6 +68,12 @@ public record Assessment(Level level, String text) {
       return new Assessment(Level.UNTESTED, "The last model was not tested yet.");
     }
     Assessment overall = of(run.comparableStart(), best, last, run.testedRounds().size());
+    if (overall.level == Level.USELESS && cropsPhotos(run.run())) {
+      return new Assessment(
+          Level.USELESS,
+          overall.text
+              + " It sees only the middle of each photo; if the classes differ at the sides, add --set data.pictures.fit=stretch.");
+    }
     return harmOfPruning(run, best)
         .map(
             harm ->
@@ -73,6 +81,12 @@ public record Assessment(Level level, String text) {
                     overall.isWarning() ? overall.level : Level.OVERPRUNED,
                     (overall.text + " " + harm).strip()))
         .orElse(overall);
+  }
+
+  private static boolean cropsPhotos(RunDefinition run) {
+    return run.algorithm().solvesHead()
+        && run.dataSpec().imageFit() == ImageFit.CROP
+        && !run.dataSpec().classes().contains(Images.BACKGROUND);
   }
 
   private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
