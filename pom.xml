@@ -59,6 +59,7 @@
     <avro.version>1.12.2</avro.version>
     <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
+    <boofcv.version>1.2.2</boofcv.version>
     <fastcsv.version>4.1.0</fastcsv.version>
     <fastexcel.version>0.19.0</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
@@ -338,6 +339,38 @@
         <groupId>org.dhatim</groupId>
         <artifactId>fastexcel-reader</artifactId>
         <version>${fastexcel.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.boofcv</groupId>
+        <artifactId>boofcv-feature</artifactId>
+        <version>${boofcv.version}</version>
+        <!-- Finding motion needs none of these, and they would add 5 MB to the partners' archive. -->
+        <exclusions>
+          <exclusion>
+            <groupId>org.boofcv</groupId>
+            <artifactId>boofcv-geo</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>net.sf.trove4j</groupId>
+            <artifactId>trove4j</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>org.ejml</groupId>
+            <artifactId>ejml-simple</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>org.ejml</groupId>
+            <artifactId>ejml-ddense</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>org.ejml</groupId>
+            <artifactId>ejml-fdense</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>org.ejml</groupId>
+            <artifactId>ejml-dsparse</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>dev.hardwood</groupId>

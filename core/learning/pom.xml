@@ -90,6 +90,11 @@
       <groupId>com.drewnoakes</groupId>
       <artifactId>metadata-extractor</artifactId>
     </dependency>
+    <!-- Videos: what moves in front of a fixed camera. -->
+    <dependency>
+      <groupId>org.boofcv</groupId>
+      <artifactId>boofcv-feature</artifactId>
+    </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-schemas</artifactId>
