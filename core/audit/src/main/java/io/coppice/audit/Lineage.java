@@ -26,8 +26,9 @@ public final class Lineage {
    * A model that follows from signed records.
    *
    * @param growingSums as in {@link Verification}
+   * @param sum the aggregate of the model's round, if the algorithm solves a head
    */
-  public record Replay(RunModel model, Optional<String> growingSums) {}
+  public record Replay(RunModel model, Optional<String> growingSums, Optional<long[]> sum) {}
 
   /** Which updates a replay of a private run downloads and sums again. */
   public enum Updates {
@@ -256,7 +257,7 @@ public final class Lineage {
       if (relies) {
         pass.trustSumsBefore(isConfirmed ? Integer.MAX_VALUE : round);
       }
-      Replay replay = new Replay(pass.modelAfter(round), pass.growingSums());
+      Replay replay = new Replay(pass.modelAfter(round), pass.growingSums(), pass.lastSum());
       if (isConfirmed) {
         pass.verifyBefore(round + 2); // the next round has the signatures
       }

@@ -244,6 +244,10 @@ public final class RunVerifier {
       summedFrom = round;
     }
 
+    Optional<long[]> lastSum() {
+      return Optional.ofNullable(folded).map(FoldedRound::sum);
+    }
+
     Optional<String> growingSums() {
       return fold.growingSums();
     }

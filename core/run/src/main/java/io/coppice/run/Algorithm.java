@@ -5,6 +5,7 @@ import static io.coppice.learning.Preconditions.illegal;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.ParameterLayout;
+import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
@@ -123,6 +124,15 @@ public interface Algorithm {
   /** What a user of a model must know about it, in sentences. */
   default List<String> remarks(RunDefinition run, TrainedModel model) {
     return List.of();
+  }
+
+  /**
+   * What lets a model answer "unknown", still without a limit; empty if it cannot.
+   *
+   * @param sum the aggregate of the model's round
+   */
+  default Optional<KnownPhotos> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
+    return Optional.empty();
   }
 
   /** The result for people; empty if it is a network, which is exported instead. */

@@ -399,7 +399,7 @@ final class Proof {
             .map(c -> submissions.get(c.getSubmissionDigest()).getProbe())
             .filter(Objects::nonNull)
             .toList();
-    return new FoldedRound(round, mask, before, parameters, delta, upload, probes, null, null)
+    return new FoldedRound(round, mask, before, parameters, delta, upload, probes, null, null, null)
         .outcome(run, run.cost(published));
   }
 

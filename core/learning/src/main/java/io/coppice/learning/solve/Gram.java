@@ -1,5 +1,6 @@
 package io.coppice.learning.solve;
 
+import io.coppice.learning.Numbers;
 import java.nio.DoubleBuffer;
 import java.util.Arrays;
 import java.util.stream.IntStream;
@@ -64,6 +65,38 @@ final class Gram {
       eliminate(inverse, i);
     }
     return inverse;
+  }
+
+  /**
+   * The inverse of the Cholesky factor of a part of a matrix, as a lower triangle.
+   *
+   * @param ridge as for {@link #inverse}
+   * @throws ArithmeticException if the part is not positive definite
+   */
+  static float[][] whitening(double[][] matrix, int[] used, double ridge) {
+    double added = ridge * Arrays.stream(used).mapToDouble(i -> matrix[i][i]).average().orElse(0);
+    double[][] rows = new double[used.length][];
+    float[][] rounded = new float[used.length][];
+    for (int i = 0; i < used.length; i++) { // Gram-Schmidt, with the matrix as the inner product
+      double[] all = matrix[used[i]];
+      double[] column = Arrays.stream(used).mapToDouble(j -> all[j]).toArray();
+      double[] row = new double[i + 1];
+      row[i] = 1;
+      double variance = column[i] + added;
+      for (int j = 0; j < i; j++) {
+        double shared = dot(rows[j], column);
+        addScaled(row, -shared, Arrays.copyOf(rows[j], i + 1));
+        variance -= shared * shared;
+      }
+      if (!(variance > 0)) {
+        throw new ArithmeticException("The matrix is not positive definite.");
+      }
+      double deviation = Math.sqrt(variance);
+      Arrays.setAll(row, j -> row[j] / deviation);
+      rows[i] = row;
+      rounded[i] = Numbers.floats(row.length, j -> row[j]);
+    }
+    return rounded;
   }
 
   private static void eliminate(double[][] matrix, int index) {

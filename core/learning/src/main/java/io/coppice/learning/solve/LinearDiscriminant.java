@@ -149,8 +149,7 @@ public final class LinearDiscriminant implements Solver {
         Arrays.copyOfRange(both, features, both.length));
   }
 
-  @Override
-  public float[] solve(double[] sums, float[] before, Mask mask) {
+  private List<Means> classes(double[] sums) {
     List<Means> classes =
         IntStream.range(0, bias.size())
             .filter(c -> sums[start(c)] > 0)
@@ -159,6 +158,25 @@ public final class LinearDiscriminant implements Solver {
     if (classes.isEmpty()) {
       throw new ArithmeticException("No class has an image.");
     }
+    return classes;
+  }
+
+  /**
+   * Where the features of the summed images lie, still without a limit.
+   *
+   * @param solved the parameters that these sums gave
+   * @throws ArithmeticException if no images can have these sums
+   */
+  public KnownPhotos known(double[] sums, float[] solved) {
+    List<Means> classes = classes(sums);
+    double images = classes.stream().mapToDouble(Means::count).sum();
+    double[][] means = classes.stream().map(Means::plain).toArray(double[][]::new);
+    return KnownPhotos.of(covariance(sums, classes, images), means, images, stack, solved);
+  }
+
+  @Override
+  public float[] solve(double[] sums, float[] before, Mask mask) {
+    List<Means> classes = classes(sums);
     double images = classes.stream().mapToDouble(Means::count).reduce(0, Double::sum);
     double[][] precision =
         Gram.inverse(covariance(sums, classes, images), read(mask), features / (2 * images));

@@ -124,6 +124,11 @@ public final class Predictor implements AutoCloseable {
     return logits[at(sample) + label];
   }
 
+  /** What the last layer with parameters has read, as {@code [batch, features]}. */
+  public float[] features() {
+    return network.input(architecture.stack().parameterised().getLast().layer().name());
+  }
+
   /** The class with the highest logit. On ties the first. */
   public int predicted(int sample) {
     return LabelledBatch.highest(logits, at(sample), architecture.classes());

@@ -26,6 +26,7 @@ import java.util.Optional;
  * @param proposed the mask that initial pruning proposes; null in other rounds, or without {@link
  *     FoldDetail#DECISIONS}
  * @param deltas digest of the round's deltas, as agents sign it
+ * @param sum the round's aggregate if the algorithm solves a head; otherwise null
  */
 @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
 public record FoldedRound(
@@ -37,7 +38,8 @@ public record FoldedRound(
     float[] upload,
     List<ProbeLosses> probes,
     Mask proposed,
-    ByteBuffer deltas) {
+    ByteBuffer deltas,
+    long[] sum) {
 
   public int round() {
     return closed.getRound();

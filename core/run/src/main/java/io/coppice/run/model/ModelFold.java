@@ -295,7 +295,16 @@ public final class ModelFold {
       parameters = server.apply(nextRound, values, mask, before);
     }
     return new FoldedRound(
-        round, mask, before, parameters, delta, upload, probes, proposed, deltasDigest);
+        round,
+        mask,
+        before,
+        parameters,
+        delta,
+        upload,
+        probes,
+        proposed,
+        deltasDigest,
+        run.algorithm().solvesHead() && !skips ? values.longs() : null);
   }
 
   private List<ProbeLosses> probes(RoundClosed round) {

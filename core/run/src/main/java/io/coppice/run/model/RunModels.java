@@ -6,6 +6,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.model.RunFollower.Start;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** Reads the models of a run from the log. */
 public final class RunModels {
@@ -40,10 +41,32 @@ public final class RunModels {
     return folded(log, run, Start.INITIAL_MODEL, round);
   }
 
+  /** A round's {@link FoldedRound#sum}; empty if it has none, or the log lacks it. */
+  public static Optional<long[]> sum(int round, Log log, RunDefinition run) {
+    log.checkNotArchived(run);
+    AtomicReference<long[]> sum = new AtomicReference<>();
+    folded(
+        log,
+        run,
+        Start.INITIAL_MODEL,
+        round,
+        new RunFollower.Listener() {
+          @Override
+          public void folded(FoldedRound one) {
+            sum.set(one.round() == round ? one.sum() : null);
+          }
+        });
+    return Optional.ofNullable(sum.get());
+  }
+
   private static Optional<RunModel> folded(Log log, RunDefinition run, Start start, int lastRound) {
+    return folded(log, run, start, lastRound, new RunFollower.Listener() {});
+  }
+
+  private static Optional<RunModel> folded(
+      Log log, RunDefinition run, Start start, int lastRound, RunFollower.Listener listener) {
     try (RunFollower follower =
-        new RunFollower(
-            log, run, FoldDetail.MODEL, start, lastRound, new RunFollower.Listener() {})) {
+        new RunFollower(log, run, FoldDetail.MODEL, start, lastRound, listener)) {
       do {
         follower.poll(POLL);
       } while (!follower.hasReadHistory());

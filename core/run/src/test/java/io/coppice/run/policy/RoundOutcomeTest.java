@@ -46,7 +46,8 @@ class RoundOutcomeTest {
             List.of());
     Mask mask = Mask.full(run.layout());
     float[] model = new float[run.layout().size()];
-    return new FoldedRound(closed, mask, model, model, model, null, List.of(reported), null, null)
+    return new FoldedRound(
+            closed, mask, model, model, model, null, List.of(reported), null, null, null)
         .outcome(run, run.cost());
   }
 

@@ -6,6 +6,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.solve.Solver;
 import io.coppice.run.AgentData;
@@ -217,7 +218,7 @@ public final class Solve extends NetworkAlgorithm {
   @Override
   public ServerStep server(RunDefinition run) {
     return (round, total, mask, before) -> {
-      double[] sums = Arrays.stream(total.longs()).mapToDouble(sum -> sum * UNIT).toArray();
+      double[] sums = numbers(total.longs());
       try {
         float[] after = solver(run, round).solve(sums, before, mask);
         return IntStream.range(0, after.length).allMatch(i -> Float.isFinite(after[i]))
@@ -227,6 +228,24 @@ public final class Solve extends NetworkAlgorithm {
         return before.clone();
       }
     };
+  }
+
+  private static double[] numbers(long[] sum) {
+    return Arrays.stream(sum).mapToDouble(value -> value * UNIT).toArray();
+  }
+
+  @Override
+  public Optional<KnownPhotos> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
+    if (model.round() != run.lastRound()) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(
+          new LinearDiscriminant(run.architecture().stack())
+              .known(numbers(sum), model.mask().appliedTo(model.parameters())));
+    } catch (ArithmeticException e) {
+      return Optional.empty(); // impossible sums
+    }
   }
 
   @Override

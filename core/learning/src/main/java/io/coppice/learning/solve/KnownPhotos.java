@@ -1,0 +1,198 @@
+package io.coppice.learning.solve;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.pruning.CompactStack;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Tells photos that are unlike the training data, by the Mahalanobis distance of their features to
+ * the nearest class mean (Lee et al., 2018). Means and covariance can show which photos were used,
+ * so they never go into a model's file.
+ *
+ * @param head the sum of the head's absolute weights. It tells the model, also after an adaptation
+ *     or in float16
+ * @param images how many the sums had
+ * @param limit the largest squared distance of a known photo
+ * @param whitening a lower triangle that turns the covariance into the identity
+ * @param means of the classes, whitened
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record KnownPhotos(
+    double head, double images, double limit, float[][] whitening, float[][] means) {
+
+  /** This share of the known photos is within the limit. */
+  private static final double KNOWN = 0.95;
+
+  /** At least this share of the mean variance is added to each variance; more with few images. */
+  private static final double RIDGE = 0.01;
+
+  /** Fewer cannot show where the limit is. */
+  private static final int LEAST_PHOTOS = 20;
+
+  private static final int MOST_PHOTOS = 1000;
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  public KnownPhotos {
+    checkArgument(
+        limit > 0
+            && means.length > 0
+            && IntStream.range(0, whitening.length).allMatch(i -> whitening[i].length == i + 1)
+            && Stream.of(means).allMatch(mean -> mean.length == whitening.length),
+        "The limit, the matrix and the means do not fit together.");
+  }
+
+  /** Without a limit yet. Both arguments have all features, and only the used ones count. */
+  static KnownPhotos of(
+      double[][] covariance,
+      double[][] means,
+      double images,
+      LayerStack stack,
+      float[] parameters) {
+    int[] used = usedFeatures(stack, parameters);
+    float[][] whitening =
+        Gram.whitening(covariance, used, Math.max(RIDGE, used.length / (2 * images)));
+    float[][] whitened =
+        Stream.of(means)
+            .map(mean -> whiten(whitening, Arrays.stream(used).mapToDouble(i -> mean[i]).toArray()))
+            .toArray(float[][]::new);
+    return new KnownPhotos(head(stack, parameters), images, Double.MAX_VALUE, whitening, whitened);
+  }
+
+  private static ParameterTensor weight(LayerStack stack) {
+    return new LinearDiscriminant(stack).weight();
+  }
+
+  private static double head(LayerStack stack, float[] parameters) {
+    ParameterTensor weight = weight(stack);
+    return IntStream.range(weight.offset(), weight.end())
+        .mapToDouble(i -> Math.abs(parameters[i]))
+        .sum();
+  }
+
+  /** The features that the head reads. An export may leave out the others. */
+  public static int[] usedFeatures(LayerStack stack, float[] parameters) {
+    ParameterTensor weight = weight(stack);
+    int classes = weight.shape().getFirst();
+    int features = weight.size() / classes;
+    return IntStream.range(0, features)
+        .filter(
+            i ->
+                IntStream.range(0, classes)
+                    .anyMatch(c -> Math.abs(parameters[weight.offset() + c * features + i]) > 1e-5))
+        .toArray();
+  }
+
+  /** Whether these are the means and the covariance of this network's features. */
+  public boolean belongsTo(LayerStack stack, float[] parameters) {
+    try {
+      return Math.abs(head(stack, parameters) - head) < 2e-4 * head
+          && usedFeatures(stack, parameters).length == whitening.length;
+    } catch (IllegalArgumentException e) {
+      return false; // it has no solved head
+    }
+  }
+
+  /**
+   * The same with a limit that nearly all of these photos are within.
+   *
+   * @param photos as inputs of the network
+   * @param isUnseen false if the sums may have them. They then look nearer than new ones would
+   * @throws DataFormatException if they are too few
+   */
+  public KnownPhotos limitedBy(
+      Dataset photos, boolean isUnseen, LayerStack stack, float[] parameters, Mask mask) {
+    if (photos.size() < LEAST_PHOTOS) {
+      throw new DataFormatException(
+          "There are %d photos of its classes, but the answer 'unknown' needs %d.",
+          photos.size(), LEAST_PHOTOS);
+    }
+    CompactStack compact = CompactStack.of(stack, mask);
+    float[] left = compact.parameters(parameters);
+    int[] used = usedFeatures(compact.stack(), left);
+    ParameterTensor weight = weight(compact.stack());
+    double[] distances = new double[Math.min(MOST_PHOTOS, photos.size())];
+    try (ForwardPass pass = new ForwardPass(compact.stack(), left, compact.mask())) {
+      for (int i = 0; i < distances.length; i++) {
+        pass.run(photos, (int) ((long) i * photos.size() / distances.length));
+        distances[i] = distance(pass.input(weight), used);
+      }
+    }
+    Arrays.sort(distances);
+    double found =
+        distances[Math.min(distances.length - 1, (int) (KNOWN * (distances.length + 1)))];
+    // The distance that a photo would have if the covariance lacked it (Sherman-Morrison).
+    double leftOut = isUnseen ? found : found / Math.max(0.5, 1 - found / images);
+    return new KnownPhotos(head, images, leftOut, whitening, means);
+  }
+
+  /**
+   * @param features what the head has read
+   * @param used from {@link #usedFeatures}
+   */
+  public boolean isKnown(float[] features, int[] used) {
+    return distance(features, used) <= limit;
+  }
+
+  private double distance(float[] features, int[] used) {
+    float[] own = whiten(whitening, Arrays.stream(used).mapToDouble(i -> features[i]).toArray());
+    double least = Double.POSITIVE_INFINITY;
+    for (float[] mean : means) {
+      double sum = 0;
+      for (int i = 0; i < own.length; i++) {
+        sum += (own[i] - mean[i]) * (own[i] - mean[i]);
+      }
+      least = Math.min(least, sum);
+    }
+    return least;
+  }
+
+  private static float[] whiten(float[][] whitening, double[] vector) {
+    float[] whitened = new float[vector.length];
+    for (int i = 0; i < vector.length; i++) {
+      double sum = 0;
+      for (int j = 0; j <= i; j++) {
+        sum += whitening[i][j] * vector[j];
+      }
+      whitened[i] = (float) sum;
+    }
+    return whitened;
+  }
+
+  /** The place of the file that belongs to a model's file. */
+  public static Path beside(Path model) {
+    return Path.of(model + ".known.json");
+  }
+
+  /**
+   * Reads what {@link #toJson} has made; empty if there is no such file.
+   *
+   * @throws DataFormatException if it is damaged, or cannot be read
+   */
+  public static Optional<KnownPhotos> read(Path file) {
+    try {
+      return Files.exists(file)
+          ? Optional.of(JSON.readValue(file.toFile(), KnownPhotos.class))
+          : Optional.empty();
+    } catch (IOException | NullPointerException e) {
+      throw new DataFormatException(
+          e, "%s is damaged or not readable; replace or remove it.", file);
+    }
+  }
+
+  public byte[] toJson() throws IOException {
+    return JSON.writeValueAsBytes(this);
+  }
+}
