@@ -13,6 +13,10 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.predict.Model;
+import io.coppice.learning.predict.PhotoChecks;
+import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.CoppiceVersion;
@@ -41,8 +45,10 @@ import java.util.stream.Stream;
  * only what is public in the log, until {@link #testOn} makes it its owner's copy.
  *
  * @param json as in docs/model-files.md; the methods add to it
+ * @param known lets a photo model answer "unknown". It can show which photos were used, so it has a
+ *     file of its own
  */
-public record ModelCard(TrainedModel model, ObjectNode json) {
+public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhotos> known) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Duration OLD = Duration.ofDays(183);
@@ -64,7 +70,7 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
     Architecture network = model.architecture();
     json.putArray("input").add(network.channels()).add(network.height()).add(network.width());
     json.putArray("warnings");
-    return new ModelCard(model, json);
+    return new ModelCard(model, json, Optional.empty());
   }
 
   /** The card of a run's model. */
@@ -132,7 +138,7 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
       Path real = file.toRealPath(); // a link may change between the two files
       if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
           && json.path("sha256").asText().equals(digest(real))) {
-        return new ModelCard(OnnxFile.read(real), json);
+        return new ModelCard(OnnxFile.read(real), json, Optional.empty());
       }
       return of(OnnxFile.read(file))
           .warn("The card beside the model is of another one, so age and accuracy are unknown.");
@@ -140,6 +146,16 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
       return of(OnnxFile.read(file))
           .warn("The model came without a readable card, so its age and accuracy are unknown.");
     }
+  }
+
+  /**
+   * The same with the model's {@link #known} photos, if their file is beside it.
+   *
+   * @throws DataFormatException also if that file is damaged, or of another model
+   */
+  public static ModelCard readWithKnown(Path file) {
+    ModelCard card = read(file);
+    return card.with(PhotoChecks.knownBeside(file, card.model));
   }
 
   /** Whether a file holds the same round of the same run, verified in the same way. */
@@ -189,7 +205,42 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
         json.deepCopy()
             .put("adapted", true)
             .put("differentialPrivacy", false)
-            .put("privacy", own.privacy()));
+            .put("privacy", own.privacy()),
+        known);
+  }
+
+  /** The same with other known photos, or without any. */
+  public ModelCard with(Optional<KnownPhotos> photos) {
+    return new ModelCard(model, json, photos);
+  }
+
+  /**
+   * The same for a model that can answer "unknown", if its algorithm allows that.
+   *
+   * @param sum the aggregate of the model's round
+   * @param photos of known classes, as they were read. They set the limit
+   * @param isUnseen whether it is certain that the run has not trained on them
+   * @throws DataFormatException if they do not fit the model, or are too few
+   */
+  public ModelCard knowing(RunDefinition run, long[] sum, Dataset photos, boolean isUnseen) {
+    LayerStack stack = model.architecture().stack();
+    Dataset inputs = photos.fitToPredict(model.data(), stack.input());
+    return with(
+        run.algorithm()
+            .knownPhotos(run, model, sum)
+            .map(
+                found ->
+                    found.limitedBy(
+                        inputs.where(inputs::isKnown),
+                        isUnseen,
+                        stack,
+                        model.parameters(),
+                        model.mask())));
+  }
+
+  /** Opens the model with all that it knows about its training photos. */
+  public Model open() {
+    return new Model(model, new PhotoChecks(PhotoChecks.brightnessIn(json), known));
   }
 
   /**
@@ -204,6 +255,9 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
     int[] labelled = answers.labelled();
     checkArgument(labelled.length > 0, "No sample has a label that the model knows.");
     Results.write(answers, model.data().classes(), json.putObject("own").put("unseen", isUnseen));
+    if (data.areResizable()) {
+      json.put(PhotoChecks.BRIGHTNESS, PhotoChecks.brightness(model, answers.inputs()));
+    }
     return answers.score(labelled) + ", " + Figures.count(labelled.length, "sample");
   }
 
@@ -281,6 +335,11 @@ public record ModelCard(TrainedModel model, ObjectNode json) {
     Path page = Path.of(file + ".card.html");
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
     WholeFile.write(page, part -> Files.writeString(part, html));
+    if (known.isPresent()) {
+      WholeFile.writeSecret(KnownPhotos.beside(file), known.get().toJson());
+    } else {
+      Files.deleteIfExists(KnownPhotos.beside(file)); // of the model that was there before
+    }
     return page;
   }
 }

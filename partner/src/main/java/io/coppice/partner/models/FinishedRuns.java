@@ -39,7 +39,10 @@ final class FinishedRuns {
 
   /** What to do with a model. */
   interface Taker {
-    void take(RunView view, String series, ModelCard card) throws IOException;
+    /**
+     * @param sum as in {@link Lineage.Replay}
+     */
+    void take(RunView view, String series, ModelCard card, Optional<long[]> sum) throws IOException;
   }
 
   private final PartnerHome home;
@@ -209,7 +212,8 @@ final class FinishedRuns {
               ? "The common model was recomputed here from the signed updates."
               : "Not verified here: for the sums, you rely on the signatures of the keepers %s."
                   .formatted(String.join(", ", run.keepers()));
-      taker.take(view, origin.series(), card.verified(sums + " " + origin.trust().sentence));
+      taker.take(
+          view, origin.series(), card.verified(sums + " " + origin.trust().sentence), replay.sum());
     } catch (Provenance.UnverifiedException e) {
       String name = store.add(claimedSeries, card.unverified(e.getMessage()));
       say.accept(

@@ -106,7 +106,9 @@ public final class LocalBaseline {
     lastLook = Instant.now();
     pause = untilRetry;
     try {
-      if (finished.takeNew((view, series, card) -> choose(view, series, card, data))) {
+      if (finished.takeNew(
+          (view, series, card, sum) ->
+              choose(view, series, knowing(card, view.run(), sum, data), data))) {
         pause = LONGEST_PAUSE;
       }
     } catch (InterruptedException e) {
@@ -145,6 +147,20 @@ public final class LocalBaseline {
           "A model of your earlier data alone has "
               + new Predictions(alone, fresh).score()
               + " on the new ones.");
+    }
+  }
+
+  /**
+   * The sums of all partners say where the classes lie, and the partner's photos how far they
+   * spread.
+   */
+  private ModelCard knowing(
+      ModelCard card, RunDefinition run, Optional<long[]> sum, LocalDataSource data) {
+    try {
+      return sum.map(own -> card.knowing(run, own, data.newest(), false)).orElse(card);
+    } catch (IllegalArgumentException e) {
+      say.accept("The model of %s cannot answer 'unknown': %s".formatted(run.id(), e.getMessage()));
+      return card;
     }
   }
 

@@ -86,6 +86,10 @@ public record ModelStore(PartnerHome home) {
                     "You have no current model yet; 'coppice join' keeps one after the first good run."));
   }
 
+  public boolean hasCurrent() {
+    return Files.exists(home.file("current"));
+  }
+
   Optional<String> bestOf(String series) {
     return target(home.directory().resolve(seriesLink(series)));
   }

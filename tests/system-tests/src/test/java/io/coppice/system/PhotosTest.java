@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.stream.IntStream;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -62,11 +63,17 @@ class PhotosTest extends CoalitionStory {
     for (String kind : KINDS) {
       photograph(kind, 4, plant.file("today"));
     }
-    CommandRun job =
-        CommandRun.of(
-            "predict",
-            "--model=" + plant.file("no-brown/current/model.onnx"),
-            "--data=" + plant.file("today"));
+    BufferedImage stripes = new BufferedImage(64, 64, BufferedImage.TYPE_INT_RGB);
+    IntStream.range(0, 64 * 64)
+        .forEach(i -> stripes.setRGB(i % 64, i / 64, i % 8 < 4 ? 0 : 0xffffff));
+    ImageIO.write(stripes, "png", plant.file("stripes.png").toFile());
+    Path model = plant.file("no-brown/current/model.onnx");
+    assertThat(
+            CommandRun.of("predict", "--model=" + model, "--data=" + plant.file("stripes.png"))
+                .out())
+        .contains("stripes.png,unknown,");
+    Files.delete(Path.of(model + ".known.json")); // it also marks one in twenty known photos
+    CommandRun job = CommandRun.of("predict", "--model=" + model, "--data=" + plant.file("today"));
     assertThat(job.err()).contains("Model of run glass-1");
     assertThat(job.out().lines().skip(1))
         .as("file, label and prediction")

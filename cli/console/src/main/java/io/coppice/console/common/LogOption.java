@@ -7,6 +7,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Option;
 
@@ -35,6 +36,11 @@ public final class LogOption {
 
     @ArgGroup(exclusive = false)
     private ClusterOptions cluster = new ClusterOptions();
+
+    /** The directory of a demo, if the user has named one. */
+    public Optional<Path> directory() {
+      return Optional.ofNullable(directory).map(own -> own.dir);
+    }
 
     /**
      * Opens the log.

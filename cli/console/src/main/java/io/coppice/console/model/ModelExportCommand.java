@@ -14,6 +14,7 @@ import io.coppice.learning.export.OnnxFile.Variant;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.Shape;
+import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Figures;
@@ -25,6 +26,7 @@ import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -53,6 +55,9 @@ final class ModelExportCommand extends Subcommand {
   @Option(names = "--int8")
   private boolean int8;
 
+  @Option(names = "--unknown")
+  private boolean unknown;
+
   @Option(names = "--data", paramLabel = "PATH")
   private Path data;
 
@@ -63,7 +68,8 @@ final class ModelExportCommand extends Subcommand {
     if (!isC && !file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {
       throw UserError.badInput("--out is " + file + "; its name must end in .onnx or .c.");
     }
-    for (String option : isC ? List.of("--float16", "--bare") : List.of("--int8", "--model")) {
+    for (String option :
+        isC ? List.of("--float16", "--bare", "--unknown") : List.of("--int8", "--model")) {
       if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
         throw UserError.badInput("%s is not for %s files.", option, isC ? ".c" : ".onnx");
       }
@@ -73,11 +79,17 @@ final class ModelExportCommand extends Subcommand {
           "--out is %s; it names a C function, so it must start with a letter, and have only letters, digits, '-' and '_'.",
           file);
     }
-    ModelCard card = chosen.read();
-    TrainedModel model = card.model();
-    if (data != null) {
-      UserError.reading("--data", () -> card.testOn(Datasets.open(data, Split.TEST), false));
+    Optional<Dataset> own =
+        Optional.ofNullable(data)
+            .map(_ -> UserError.reading("--data", () -> Datasets.open(data, Split.TEST)));
+    ModelCard found = chosen.read(own.filter(_ -> unknown));
+    if (unknown && found.known().isEmpty()) {
+      throw UserError.badInput(
+          "--unknown needs the last model of a pretrained photo network, and test photos of its classes in --data.");
     }
+    ModelCard card = unknown ? found : found.with(Optional.empty());
+    TrainedModel model = card.model();
+    own.ifPresent(samples -> UserError.reading("--data", () -> card.testOn(samples, false)));
     TrainedModel written = fullSize ? model : CompactModel.of(model);
     try {
       String result = isC ? writeC(written) : writeOnnx(written);
@@ -92,6 +104,11 @@ final class ModelExportCommand extends Subcommand {
         card.warn("The weights were rounded to 8 bits after these tests.");
       }
       out.printf("%s is its model card.%n", card.writeBeside(file));
+      if (unknown) {
+        out.printf(
+            "Warning: %s lets the model answer 'unknown'. Its class means and covariance can show which photos the partners have used, so share it only with their consent.%n",
+            KnownPhotos.beside(file));
+      }
       warnings.forEach(out::println);
     } catch (IllegalArgumentException e) {
       throw UserError.badInput(e, e.getMessage());

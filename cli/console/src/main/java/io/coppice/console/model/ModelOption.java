@@ -3,8 +3,15 @@ package io.coppice.console.model;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.LoggedModel;
+import io.coppice.experiments.demo.Demo;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.predict.PhotoChecks;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.Log;
+import io.coppice.run.model.RunModels;
 import io.coppice.run.user.UserError;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
@@ -42,11 +49,23 @@ final class ModelOption {
     return Optional.ofNullable(source.model).map(model -> model.file);
   }
 
-  /** Closes the log again, so that no broker disturbs what is timed later. */
   ModelCard read() throws Exception {
+    return read(Optional.empty());
+  }
+
+  /**
+   * Closes the log again, so that no broker disturbs what is timed later.
+   *
+   * @param photos set the limit of the answer "unknown" for a model in a log
+   */
+  ModelCard read(Optional<Dataset> photos) throws Exception {
     if (source.model == null) {
       try (OpenLog open = source.open()) {
-        return LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
+        ModelCard card =
+            LoggedModel.find(open, Optional.ofNullable(runId), Optional.ofNullable(round));
+        return photos
+            .map(own -> knowing(card, open.log(), own))
+            .orElseGet(() -> withDemoPhotos(card));
       }
     }
     if (namesRun()) {
@@ -54,6 +73,27 @@ final class ModelOption {
           "RUN and --round choose a model in a log, but --model names a file with a single"
               + " model.");
     }
-    return UserError.reading("--model", () -> ModelCard.read(source.model.file));
+    return UserError.reading("--model", () -> ModelCard.readWithKnown(source.model.file));
+  }
+
+  private static ModelCard knowing(ModelCard card, Log log, Dataset photos) {
+    RunDefinition run = log.find(Optional.of(card.model().run())).orElseThrow();
+    return RunModels.sum(card.model().round(), log, run)
+        .map(sum -> UserError.reading("--data", () -> card.knowing(run, sum, photos, true)))
+        .orElse(card);
+  }
+
+  /** Adds what a demo has learned from its test photos. */
+  private ModelCard withDemoPhotos(ModelCard card) {
+    Optional<ModelCard> kept =
+        source
+            .directory()
+            .map(directory -> Demo.photoModel(directory, card.model().run()))
+            .filter(Files::exists)
+            .map(file -> UserError.reading("--dir", () -> ModelCard.readWithKnown(file)))
+            .filter(own -> own.model().round() == card.model().round());
+    kept.map(own -> own.json().get(PhotoChecks.BRIGHTNESS))
+        .ifPresent(value -> card.json().set(PhotoChecks.BRIGHTNESS, value));
+    return card.with(kept.flatMap(ModelCard::known));
   }
 }

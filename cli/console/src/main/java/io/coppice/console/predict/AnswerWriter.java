@@ -25,16 +25,28 @@ final class AnswerWriter {
   private final Writer out;
   private final boolean isJson;
 
-  private final List<String> titles = new ArrayList<>();
+  private final List<String> titles;
 
   /**
    * @param out the caller flushes and closes it
    * @param keys titles of the columns that say what an answer is about
    */
   AnswerWriter(Writer out, boolean isJson, List<String> keys, DataSpec model) throws IOException {
+    this(out, isJson, titles(keys, model));
+  }
+
+  /** For rows with other columns than a whole prediction. */
+  AnswerWriter(Writer out, boolean isJson, List<String> titles) throws IOException {
     this.out = out;
     this.isJson = isJson;
+    this.titles = titles;
+    if (!isJson) {
+      write(titles);
+    }
+  }
 
+  private static List<String> titles(List<String> keys, DataSpec model) {
+    List<String> titles = new ArrayList<>();
     titles.add("predicted");
     model.classes().forEach(name -> titles.add("p_" + name));
     titles.add("warning");
@@ -45,9 +57,7 @@ final class AnswerWriter {
       }
       titles.add(i, title);
     }
-    if (!isJson) {
-      write(titles);
-    }
+    return titles;
   }
 
   List<String> titles() {
@@ -66,17 +76,23 @@ final class AnswerWriter {
       cells.add(prediction.value().floatValue());
     } else {
       cells.add(prediction.label());
-      prediction
-          .probabilities()
-          .values()
-          .forEach(p -> cells.add(BigDecimal.valueOf(Math.round(1e4 * p), 4)));
+      prediction.probabilities().values().forEach(p -> cells.add(rounded(p)));
     }
     cells.addAll(Collections.nCopies(titles.size() - 1 - cells.size(), null));
-    cells.add(prediction.warnings().isEmpty() ? null : String.join("; ", prediction.warnings()));
+    cells.add(warning(prediction));
     return write(cells);
   }
 
-  private List<String> write(List<?> cells) throws IOException {
+  static BigDecimal rounded(Double probability) {
+    return probability == null ? null : BigDecimal.valueOf(Math.round(1e4 * probability), 4);
+  }
+
+  static String warning(Prediction prediction) {
+    return prediction.warnings().isEmpty() ? null : String.join("; ", prediction.warnings());
+  }
+
+  /** Writes a cell for each title; null is an empty one. */
+  List<String> write(List<?> cells) throws IOException {
     List<String> texts = cells.stream().map(cell -> Objects.toString(cell, "")).toList();
     if (isJson) {
       Map<String, Object> row = new LinkedHashMap<>();

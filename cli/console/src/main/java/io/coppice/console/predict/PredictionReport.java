@@ -4,13 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.table.NewRows;
 import io.coppice.learning.export.Predictions;
-import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.predict.Model;
 import io.coppice.learning.predict.PredictedData;
 import io.coppice.learning.predict.Prediction;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
@@ -21,10 +23,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Prints the prediction for each row or image of new data, and notes on all of them. */
@@ -37,29 +42,64 @@ public final class PredictionReport {
   private final PredictedData predicted;
   private final Predictions answers;
   private final Optional<NewRows> rows;
+  private final boolean hasRegions;
+  private final List<String> aboutPictures;
   private final BitSet answered = new BitSet();
 
   /**
    * @param path a file or a directory; {@code -} for standard input
    * @param trainedOn the owner's training data, if they are known
+   * @param regions of each image, by name; none for whole images
    * @throws UserError if the data cannot be read, or do not fit the model
    */
-  public PredictionReport(TrainedModel trained, Path path, Optional<Path> trainedOn)
+  public PredictionReport(
+      ModelCard card, Path path, Optional<Path> trainedOn, Map<String, Box> regions)
       throws IOException {
-    model = trained.data();
-    try (Model opened = new Model(trained)) {
+    model = card.model().data();
+    hasRegions = !regions.isEmpty();
+    try (Model opened = card.open()) {
       Function<Path, Dataset> reader =
           file ->
               UserError.reading(
                   "--data", () -> Datasets.openToPredict(file, opened.window(), trainedOn));
-      data = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
+      Dataset whole = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
+      data =
+          hasRegions
+              ? UserError.reading(
+                  "--region", () -> Images.regions(whole, regions, opened.namesObjects()))
+              : whole;
       predicted = UserError.reading("--data", () -> opened.predictAll(data));
+      aboutPictures = hasRegions ? Regions.notes(regions, opened) : aboutWholePictures(opened);
     }
     answers = predicted.outputs();
     rows = predicted.rows();
     IntStream.range(0, data.size())
         .filter(i -> predicted.get(i).isAnswered())
         .forEach(answered::set);
+  }
+
+  private List<String> aboutWholePictures(Model opened) {
+    if (!data.areResizable() || Images.part(data, 0).isPresent()) {
+      return List.of();
+    }
+    DoubleSummaryStatistics cut =
+        Images.proportions(data)
+            .map(opened::cutOff)
+            .filter(share -> share > Regions.NEGLIGIBLE)
+            .summaryStatistics();
+    List<String> notes = new ArrayList<>();
+    if (cut.getCount() > 0) {
+      notes.add(
+          Regions.cutOff(Figures.count(cut.getCount(), "image"), cut.getAverage())
+              + " Name another part with "
+              + Regions.EXAMPLE
+              + ".");
+    }
+    if (opened.namesObjects()) {
+      notes.add(
+          "The model names the crop of one object. It finds objects only in a --video; in a photo, name their regions.");
+    }
+    return notes;
   }
 
   /**
@@ -85,6 +125,9 @@ public final class PredictionReport {
     boolean areWindows = rows.isPresent() && data.width() > 1;
     List<String> titles = new ArrayList<>(rows.map(NewRows::titles).orElse(List.of()));
     titles.addFirst(areImages ? "image" : areWindows ? "line" : "row");
+    if (areImages && Images.part(data, 0).isPresent()) {
+      titles.add(hasRegions ? "region" : "box");
+    }
     boolean addsLabel = rows.isEmpty() && answers.labelled().length > 0;
     if (addsLabel) {
       titles.add("label");
@@ -101,6 +144,8 @@ public final class PredictionReport {
         int i = next++;
         List<Object> keys = new ArrayList<>();
         keys.add(areImages ? data.name(i) : areWindows ? rows.get().line(i) : row + 1);
+        Images.part(data, i)
+            .ifPresent(part -> keys.add(hasRegions ? part.region() : part.box().toString()));
         rows.ifPresent(table -> keys.addAll(table.cells(i)));
         if (addsLabel) {
           keys.add(data.className(i));
@@ -124,6 +169,7 @@ public final class PredictionReport {
     List<String> notes =
         new ArrayList<>((data.size() < NewRows.LEAST_FOR_DRIFT ? data : answers.inputs()).notes());
     rows.ifPresent(table -> notes.addAll(table.notes()));
+    notes.addAll(aboutPictures);
     notes.add(
         "Answered: %s of %s, %s of them with a warning."
             .formatted(
@@ -139,6 +185,22 @@ public final class PredictionReport {
           "On the %s with a known label: %s."
               .formatted(Figures.count(labelled.length), answers.score(labelled)));
     }
+    int[] objects =
+        Arrays.stream(labelled).filter(i -> !data.className(i).equals(Images.BACKGROUND)).toArray();
+    if (data.areResizable() && objects.length > 0 && objects.length < labelled.length) {
+      notes.add(
+          "On the %s that are no background: %s."
+              .formatted(Figures.count(objects.length), answers.score(objects)));
+    }
+    count(
+        Prediction::isUnknown,
+        "Unknown: %s, unlike the training photos."
+            + (labelled.length > 0 ? " The accuracy counts their nearest class." : ""),
+        notes);
+    count(
+        Prediction::isDark,
+        "Warning: Much darker than the training photos: %s. Their answers may be wrong.",
+        notes);
     if (model.target().isEmpty() && 2 * labelled.length > answered.cardinality()) {
       checkConfidence(labelled, 1 - answers.meanError(labelled), "on these data", notes);
     } else {
@@ -147,6 +209,13 @@ public final class PredictionReport {
               checkConfidence(answered.stream().toArray(), accuracy, "on test data", notes));
     }
     return notes;
+  }
+
+  private void count(Predicate<Prediction> kind, String sentence, List<String> notes) {
+    long count = answered.stream().mapToObj(predicted::get).filter(kind).count();
+    if (count > 0) {
+      notes.add(sentence.formatted(Figures.count(count, "image")));
+    }
   }
 
   private void checkConfidence(int[] samples, double accuracy, String where, List<String> notes) {

@@ -1,28 +1,36 @@
 package io.coppice.console.predict;
 
-import io.coppice.console.predict.Ffmpeg.Frame;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.Moments;
-import io.coppice.learning.data.Notation;
+import io.coppice.console.predict.Ffmpeg.Timed;
+import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.predict.Model;
+import io.coppice.learning.predict.ObjectTracker;
 import io.coppice.learning.predict.Prediction;
+import io.coppice.learning.predict.TrackCrops;
+import io.coppice.learning.predict.TrackedObject;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.Figures;
-import io.coppice.run.user.PlainText;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.math.BigDecimal;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /** Answers the frames of a video while they arrive, and says when the answer changes. */
@@ -30,42 +38,85 @@ public final class VideoPrediction implements AutoCloseable {
   /** Opening a stream takes up to 5 s, and the next key frame may take as long. */
   public static final Duration SILENCE = Duration.ofSeconds(15);
 
+  /**
+   * Java's serial collector grows the heap rather than collect old garbage, and a camera never
+   * ends.
+   */
+  private static final Duration COLLECTION = Duration.ofSeconds(30);
+
   private static final Duration PAUSE = Duration.ofSeconds(1);
   private static final DateTimeFormatter CLOCK =
       DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSXXX").withZone(ZoneId.systemDefault());
 
-  private final DataSpec data;
+  /** The name of the whole frame among the regions. */
+  private static final String WHOLE = "";
+
+  private final Optional<TrainedModel> trained;
+  private final Optional<Model> model;
   private final VideoSource source;
-  private final ImageInput input;
-  private final Model model;
+  private final VideoOptions options;
+  private final Optional<ObjectEvents> objects;
+  private final Optional<VideoWriter> annotated;
+  private final Map<String, RegionAnswer> regions = new LinkedHashMap<>();
   private final PrintWriter changes;
   private final PrintWriter err;
-  private final Smoothing smoothing = new Smoothing();
+  private final Set<String> told = new HashSet<>();
 
   /** What the last frames took. The first ones wait for the compiler. */
   private final long[] nanos = new long[100];
 
   private long frames;
   private long taken;
-
-  /** Null while there is no signal. */
-  private String shown;
-
-  private long shownAt;
+  private long lastMillis;
+  private long collectedAt = System.nanoTime();
+  private boolean hasSignal;
 
   /**
-   * @param changes gets a line whenever the smoothed answer changes
+   * @param card empty only to follow objects without names
+   * @param changes gets a line whenever an answer changes, or an object appears or leaves
    * @param err gets warnings and the summary
-   * @throws UserError if the model does not take images
+   * @throws UserError if the model does not take images, or the crops' folder cannot be used
    */
   public VideoPrediction(
-      TrainedModel model, VideoSource source, PrintWriter changes, PrintWriter err) {
-    this.data = model.data();
+      Optional<ModelCard> card,
+      VideoSource source,
+      VideoOptions options,
+      PrintWriter changes,
+      PrintWriter err) {
+    this.trained = card.map(ModelCard::model);
+    trained.ifPresent(own -> UserError.reading("--video", own::imageInput));
+    this.model = card.map(ModelCard::open);
     this.source = source;
-    this.input = UserError.reading("--video", model::imageInput);
-    this.model = new Model(model);
+    this.options = options;
     this.changes = changes;
     this.err = err;
+    this.objects = options.followsObjects() ? Optional.of(objects()) : Optional.empty();
+    this.annotated = options.annotated().map(file -> new VideoWriter(file, source.isLive()));
+    options.regions().keySet().forEach(name -> regions.put(name, new RegionAnswer(name)));
+    if (regions.isEmpty() && objects.isEmpty()) {
+      regions.put(WHOLE, new RegionAnswer(WHOLE));
+    }
+    model.ifPresent(own -> Regions.notes(options.regions(), own).forEach(err::println));
+    if (objects.isPresent() && model.filter(own -> !own.namesObjects()).isPresent()) {
+      err.println(
+          "The model was trained on whole photos. It sees the middle of each object; up to 25 % is cut off.");
+    }
+  }
+
+  private ObjectEvents objects() {
+    ObjectTracker tracker =
+        UserError.reading(
+            "--objects", () -> model.map(ObjectTracker::new).orElseGet(ObjectTracker::new));
+    Optional<Path> folder = options.crops();
+    try {
+      return new ObjectEvents(
+          tracker, folder.isEmpty() ? Optional.empty() : Optional.of(new TrackCrops(folder.get())));
+    } catch (IOException e) {
+      throw UserError.badInput(
+          e,
+          "--crops %s cannot be used: it is a file, or there is no permission.",
+          folder.orElseThrow());
+    }
   }
 
   /**
@@ -77,12 +128,13 @@ public final class VideoPrediction implements AutoCloseable {
    */
   public void run(Writer rows, boolean isJson, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
-    AnswerWriter writer =
-        new AnswerWriter(
-            rows, isJson, List.of("frame", source.isLive() ? "time" : "seconds", "smoothed"), data);
+    AnswerWriter writer = writer(rows, isJson);
     long start = System.nanoTime();
     do {
       Optional<String> problem = watch(writer, rows, silence, isStopped);
+      if (objects.isPresent()) {
+        objects.get().end(this::show);
+      }
       if (source.isLive() || problem.isPresent()) {
         Thread.sleep(PAUSE); // Ctrl-C may reach ffmpeg before us
       }
@@ -97,16 +149,26 @@ public final class VideoPrediction implements AutoCloseable {
   private Optional<String> watch(
       AnswerWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
+    Optional<ImageInput> input =
+        trained.filter(_ -> options.needsOnlyInput()).map(TrainedModel::imageInput);
     try (Ffmpeg video = new Ffmpeg(source, input)) {
       long before = frames;
       long heard = System.nanoTime();
       while (!video.hasEnded() && !isStopped.getAsBoolean()) {
-        Optional<Frame> frame = video.poll();
-        if (frame.isPresent()) {
-          frames = before + frame.get().number();
-          answer(frame.get(), writer);
+        Optional<Timed> next = video.poll();
+        if (next.isPresent()) {
+          Frame frame = next.get().frame();
+          frames = before + next.get().number();
+          if (regions.containsKey(WHOLE)) {
+            noteCutOff(video.proportions().orElse((double) frame.width() / frame.height()));
+          }
+          answer(frame, next.get().millis(), writer);
           rows.flush();
           heard = System.nanoTime();
+          if (heard - collectedAt > COLLECTION.toNanos()) {
+            System.gc();
+            collectedAt = heard;
+          }
         } else if (source.isLive() && System.nanoTime() - heard > silence.toNanos()) {
           return Optional.of("silent for " + silence.toSeconds() + " s");
         }
@@ -120,8 +182,9 @@ public final class VideoPrediction implements AutoCloseable {
     if (frames == 0) {
       throw UserError.badInput("--video: No frame can be read from %s (%s).", source.name(), why);
     }
-    if (source.isLive() && shown != null) {
-      shown = null;
+    if (source.isLive() && hasSignal) {
+      hasSignal = false;
+      regions.values().forEach(RegionAnswer::forget);
       changes.printf("%s  (no signal)%n", time(System.currentTimeMillis()));
       err.printf("Lost %s (%s). Opening it again until it is back.%n", source.name(), why);
     } else if (!source.isLive() && problem.isPresent()) {
@@ -129,38 +192,130 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void answer(Frame frame, AnswerWriter writer) throws IOException {
+  private void answer(Frame frame, long millis, AnswerWriter writer) throws IOException {
     long start = System.nanoTime();
-    Prediction prediction = model.predictFrame(frame.rgb());
+    lastMillis = millis;
+    hasSignal = true;
+    List<Runnable> drawings = new ArrayList<>();
+    for (String name : regions.keySet()) {
+      Box box = options.regions().getOrDefault(name, frame.box());
+      answerRegion(name, frame, box, writer);
+      drawings.add(() -> Painter.draw(frame, box, regions.get(name).caption(), 0));
+    }
+    for (TrackedObject object :
+        objects.isEmpty()
+            ? List.<TrackedObject>of()
+            : objects.get().next(frame, millis, this::show)) {
+      Prediction vote = object.prediction();
+      warnIfDark(vote);
+      writer.write(
+          row(
+              object.track(),
+              null,
+              object.box(),
+              vote.label(),
+              ObjectEvents.probability(vote),
+              vote));
+      drawings.add(
+          () ->
+              Painter.draw(
+                  frame,
+                  object.box(),
+                  (object.track() + " " + ObjectEvents.name(vote, " ")).strip(),
+                  object.track()));
+    }
     nanos[(int) (taken++ % nanos.length)] = System.nanoTime() - start;
-    Object smoothed = smooth(frame.millis(), prediction);
-    Object when = source.isLive() ? time(frame.millis()) : BigDecimal.valueOf(frame.millis(), 3);
-    writer.write(Arrays.asList(frames, when, smoothed), prediction);
+    if (annotated.isPresent()) {
+      drawings.forEach(Runnable::run); // only now, because the model must not see them
+      annotated.get().write(frame, millis);
+    }
   }
 
-  /** Shows and returns the smoothed answer: a class, a number, or null for none. */
-  private Object smooth(long millis, Prediction prediction) {
-    Prediction winner = smoothing.add(millis, prediction);
-    if (!winner.isAnswered()) {
-      show(millis, "(no answer)", "");
-      return null;
+  private void answerRegion(String name, Frame frame, Box box, AnswerWriter writer)
+      throws IOException {
+    Model own = model.orElseThrow();
+    Prediction prediction =
+        name.equals(WHOLE)
+            ? own.predict(frame)
+            : UserError.reading("--region " + name, () -> own.predict(frame, box));
+    warnIfDark(prediction);
+    RegionAnswer answer = regions.get(name);
+    Object smoothed = answer.add(lastMillis, prediction, this::show);
+    if (objects.isPresent()) {
+      writer.write(row(null, name, box, smoothed, answer.probability(), prediction));
+    } else {
+      writer.write(
+          name.equals(WHOLE)
+              ? Arrays.asList(frames, when(), smoothed)
+              : Arrays.asList(frames, when(), name, smoothed),
+          prediction);
     }
-    if (data.target().isEmpty()) {
-      show(millis, winner.label(), "  " + Figures.decimals(smoothing.mean(), 2));
-      return winner.label();
-    }
-    // A number changes with nearly every frame.
-    if (shown == null || Math.abs(millis - shownAt) >= PAUSE.toMillis()) {
-      show(millis, Notation.plain(Moments.rounded(smoothing.mean(), 3)), "");
-    }
-    return (float) smoothing.mean();
   }
 
-  private void show(long millis, String answer, String probability) {
-    if (!answer.equals(shown)) {
-      changes.printf("%s  %s%s%n", time(millis), PlainText.line(answer), probability);
-      shown = answer;
-      shownAt = millis;
+  private AnswerWriter writer(Writer rows, boolean isJson) throws IOException {
+    List<String> titles = new ArrayList<>(List.of("frame", source.isLive() ? "time" : "seconds"));
+    if (objects.isPresent()) {
+      titles.addAll(
+          List.of("track", "left", "top", "right", "bottom", "class", "probability", "warning"));
+    }
+    if (!options.regions().isEmpty()) {
+      titles.add("region");
+    }
+    if (objects.isPresent()) {
+      return new AnswerWriter(rows, isJson, titles);
+    }
+    titles.add("smoothed");
+    return new AnswerWriter(rows, isJson, titles, trained.orElseThrow().data());
+  }
+
+  /** For an object, or for a region among objects. */
+  private List<Object> row(
+      Integer track, String region, Box box, Object label, Double probability, Prediction doubts) {
+    List<Object> cells =
+        Arrays.asList(
+            frames,
+            when(),
+            track,
+            box.left(),
+            box.top(),
+            box.right(),
+            box.bottom(),
+            label,
+            AnswerWriter.rounded(probability),
+            AnswerWriter.warning(doubts),
+            region);
+    return cells.subList(0, cells.size() - (options.regions().isEmpty() ? 1 : 0));
+  }
+
+  private Object when() {
+    return source.isLive() ? time(lastMillis) : BigDecimal.valueOf(lastMillis, 3);
+  }
+
+  private void show(String change) {
+    changes.printf("%s  %s%n", time(lastMillis), change);
+  }
+
+  private void warnIfDark(Prediction prediction) {
+    if (prediction.isDark()) {
+      tellOnce(
+          "Warning: Some pictures are much darker than the training photos, so their answers may be wrong.");
+    }
+  }
+
+  private void noteCutOff(double proportions) {
+    double share = model.orElseThrow().cutOff(proportions);
+    if (share > Regions.NEGLIGIBLE) {
+      tellOnce(
+          Regions.cutOff("each frame", share)
+              + " Name another part with "
+              + Regions.EXAMPLE
+              + ", or find what moves with --objects.");
+    }
+  }
+
+  private void tellOnce(String sentence) {
+    if (told.add(sentence)) {
+      err.println(sentence);
     }
   }
 
@@ -186,10 +341,14 @@ public final class VideoPrediction implements AutoCloseable {
           Figures.count(Math.round(1e9 / sorted[sorted.length / 2])));
     }
     err.println();
+    objects.ifPresent(own -> own.summary().forEach(err::println));
   }
 
   @Override
-  public void close() {
-    model.close();
+  public void close() throws IOException {
+    model.ifPresent(Model::close);
+    if (annotated.isPresent()) {
+      annotated.get().close();
+    }
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.console.predict;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
@@ -10,6 +11,8 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.run.user.UserError;
 import java.awt.image.BufferedImage;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -18,6 +21,7 @@ import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import javax.imageio.ImageIO;
@@ -46,8 +50,13 @@ class PredictionReportTest {
   }
 
   private PredictionReport of(TrainedModel model, String table) throws IOException {
+    return of(model, Files.writeString(directory.resolve("new.csv"), table));
+  }
+
+  private static PredictionReport of(TrainedModel model, Path data, String... regions)
+      throws IOException {
     return new PredictionReport(
-        model, Files.writeString(directory.resolve("new.csv"), table), Optional.empty());
+        ModelCard.of(model), data, Optional.empty(), Regions.parse(List.of(regions)));
   }
 
   private PredictionReport of(String table) throws IOException {
@@ -101,7 +110,11 @@ class PredictionReportTest {
     try {
       assertThat(
               lines(
-                  new PredictionReport(model(TABLE, 4, 1, 1), Path.of("-"), Optional.of(directory)),
+                  new PredictionReport(
+                      ModelCard.of(model(TABLE, 4, 1, 1)),
+                      Path.of("-"),
+                      Optional.of(directory),
+                      Map.of()),
                   true))
           .containsExactly(
               "{\"row\":1,\"input_warning\":\"x\",\"predicted\":\"ill\",\"p_ill\":0.5000,\"p_well\":0.5000,\"warning\":null}");
@@ -148,15 +161,41 @@ class PredictionReportTest {
         Files.createDirectory(directory.resolve("monday")).resolve("a.png"));
     Files.writeString(directory.resolve("answers.csv"), "image,predicted\ndot.png,0\n");
     TrainedModel model = model(DataSpec.numbered(2), 3, 4, 4);
-    assertThat(lines(new PredictionReport(model, directory, Optional.empty()), false))
+    assertThat(lines(of(model, directory), false))
         .containsExactly(
             "image,predicted,p_0,p_1,warning",
             "dark.png,,,,empty",
             "dot.png,0,0.7311,0.2689,",
             "monday/a.png,0,0.7311,0.2689,");
-    assertThat(
-            lines(
-                new PredictionReport(model, directory.resolve("dot.png"), Optional.empty()), false))
+    assertThat(lines(of(model, directory.resolve("dot.png")), false))
         .endsWith("dot.png,0,0.7311,0.2689,");
+  }
+
+  @Test
+  void regionsSeeWhatTheMiddleLacks() throws IOException {
+    BufferedImage image = new BufferedImage(16, 4, BufferedImage.TYPE_INT_RGB);
+    image.setRGB(0, 0, 0xff0000);
+    image.setRGB(7, 1, 0xffffff);
+    image.setRGB(13, 1, 0xffffff);
+    Path file = directory.resolve("wide.png");
+    ImageIO.write(image, "png", file.toFile());
+    TrainedModel model = model(DataSpec.numbered(2), 3, 4, 4);
+
+    assertThat(of(model, file).notes(OptionalDouble.empty()))
+        .anyMatch(note -> note.contains("1 image: 75 % is cut off"));
+    PredictionReport report = of(model, file, "gate=0,0,4,4", "yard=8,0,16,4", "far=14,0,18,4");
+    assertThat(lines(report, false))
+        .containsExactly(
+            "image,region,predicted,p_0,p_1,warning",
+            "wide.png,gate,0,0.7311,0.2689,",
+            "wide.png,yard,0,0.5000,0.5000,");
+    assertThat(report.notes(OptionalDouble.empty()).toString())
+        .contains("region yard: 50 % is cut off", "the region far is not inside")
+        .doesNotContain("region gate");
+    for (String wrong : List.of("gate=1,2,3", "gate=4,0,4,4", "gate=-1,0,4,4")) {
+      assertThatThrownBy(() -> of(model, file, wrong))
+          .isInstanceOf(UserError.class)
+          .hasMessageStartingWith("--region");
+    }
   }
 }

@@ -2,13 +2,16 @@ package io.coppice.console.predict;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.console.CommandRun;
 import io.coppice.console.Coppice;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.Target;
+import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.ImageInput;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
@@ -16,6 +19,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.nn.Shape;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.testing.Await;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Tools;
@@ -101,7 +105,12 @@ class VideoPredictionTest {
   private Void predict(DataSpec data, Object given) throws Exception {
     VideoSource source = VideoSource.of(given.toString(), "Linux");
     try (VideoPrediction video =
-        new VideoPrediction(model(data), source, new PrintWriter(changes), new PrintWriter(err))) {
+        new VideoPrediction(
+            Optional.of(ModelCard.of(model(data))),
+            source,
+            new VideoOptions(Map.of(), false, Optional.empty(), Optional.empty()),
+            new PrintWriter(changes),
+            new PrintWriter(err))) {
       video.run(rows, false, Duration.ofSeconds(5), () -> isStopped);
     }
     return null;
@@ -121,6 +130,89 @@ class VideoPredictionTest {
             "5,0.400,red,green,0.0000,1.0000,0.0000,", "6,0.600,red,red,1.0000,0.0000,0.0000,")
         .endsWith("29,2.900,,,,,,empty");
     assertThat(err.toString()).startsWith("Frames: 29 in").contains(" 0 of them skipped.");
+  }
+
+  private CommandRun run(DataSpec data, Path video, String... options) throws IOException {
+    Path file = directory.resolve("model.onnx");
+    OnnxFile.write(model(data), "test", file);
+    return CommandRun.of(
+        Stream.concat(
+                Stream.of("predict", "--model=" + file, "--video=" + video), Stream.of(options))
+            .toArray(String[]::new));
+  }
+
+  /** A red and a blue square cross a green picture in opposite directions. */
+  private Path squares() throws Exception {
+    return ffmpeg(
+        "-f lavfi -i color=0x008000:s=160x90:r=10:d=3[a];color=red:s=20x20:r=10[b];color=blue:s=20x20:r=10[c];"
+            + "[a][b]overlay=x=80*t-30:y=10:shortest=1[d];[d][c]overlay=x=170-80*t:y=60:shortest=1 -c:v png",
+        "squares.mkv");
+  }
+
+  @Test
+  void objectsAndRegionsGetLinesRowsAndAVideo() throws Exception {
+    Path seen = directory.resolve("seen.avi");
+    CommandRun run =
+        run(
+            COLOURS,
+            squares(),
+            "--objects",
+            "--region=lawn=0,35,20,55",
+            "--json",
+            "--annotate=" + seen,
+            "--crops=" + directory.resolve("crops"));
+
+    assertThat(run.err())
+        .contains("0:00:00.000  lawn: green", "Objects: 2.")
+        .containsPattern("(?s)track (\\d) appears  red .*track \\1 leaves  red")
+        .containsPattern("(?s)track (\\d) appears  blue .*track \\1 leaves  blue");
+    assertThat(run.out())
+        .containsPattern(
+            "\\{\"frame\":11,\"seconds\":1.000,\"track\":\\d,\"left\":50,\"top\":10,\"right\":70,\"bottom\":30,\"class\":\"red\",\"probability\":1.0");
+    assertThat(run.out().lines()).filteredOn(row -> row.contains("\"lawn\"")).hasSize(30);
+    assertThat(directory.resolve("crops").toFile().list())
+        .containsOnly("red", "blue", "background");
+    try (Ffmpeg video = new Ffmpeg(VideoSource.of(seen.toString(), "Linux"), Optional.empty())) {
+      assertThat(next(video).frame().rgb()[3 * (160 * 26 + 10)] & 0xff)
+          .as("the yellow name on green")
+          .isGreaterThan(100);
+      IntStream.range(0, 28)
+          .forEach(_ -> assertThatCode(() -> next(video)).doesNotThrowAnyException());
+      assertThat(next(video).millis()).isEqualTo(2900);
+    }
+  }
+
+  @Test
+  void cropsNeedNoModel() throws Exception {
+    CommandRun run =
+        CommandRun.of("predict", "--video=" + squares(), "--crops=" + directory.resolve("crops"));
+
+    assertThat(run.out()).contains("track 2 appears  at ");
+    assertThat(directory.resolve("crops").toFile().list()).containsOnly("unsorted", "background");
+  }
+
+  @Test
+  void theClassBackgroundMakesAModelFollowObjects() throws Exception {
+    Path video = squares();
+    DataSpec crops = DataSpec.ofClasses(List.of("red", "background", "blue"));
+
+    // The corner of each crop shows the green around its object.
+    assertThat(run(crops, video).err())
+        .contains("Objects: 0.", "2 tracks that the model took for background");
+    assertThat(run(crops, video, "--no-objects").err()).contains("each frame: 44 % is cut off");
+  }
+
+  @Test
+  void wrongRegionsAndEndingsGetOneSentence() throws Exception {
+    Path video = clip();
+    CommandRun outside = run(COLOURS, video, "--region=gate=0,0,9,8");
+    CommandRun ending = run(COLOURS, video, "--annotate=" + directory.resolve("seen.nothing"));
+
+    assertThat(outside.err())
+        .contains("--region gate: The region 0,0,9,8 is not inside the frame of 8 x 8");
+    assertThat(ending.err()).contains("--annotate: ffmpeg cannot write");
+    assertThat(List.of(outside.exitCode(), ending.exitCode())).doesNotContain(0);
+    assertThat(directory.toFile().list()).noneMatch(name -> name.contains("seen"));
   }
 
   @Test
@@ -147,8 +239,9 @@ class VideoPredictionTest {
     ImageInput input =
         new ImageInput(new Shape(channels, 48, 64), fit, PixelScaling.none(channels));
 
-    try (Ffmpeg video = new Ffmpeg(VideoSource.of(clip.toString(), "Linux"), input)) {
-      float[] actual = input.read(next(video).rgb());
+    try (Ffmpeg video = new Ffmpeg(VideoSource.of(clip.toString(), "Linux"), Optional.of(input))) {
+      Frame frame = next(video).frame();
+      float[] actual = input.read(frame, frame.box(), false);
       float[] expected = input.read("photo", Files.readAllBytes(photo));
       assertThat(
               IntStream.range(0, actual.length)
@@ -159,8 +252,8 @@ class VideoPredictionTest {
     }
   }
 
-  private static Ffmpeg.Frame next(Ffmpeg video) throws InterruptedException {
-    Optional<Ffmpeg.Frame> frame = Optional.empty();
+  private static Ffmpeg.Timed next(Ffmpeg video) throws InterruptedException {
+    Optional<Ffmpeg.Timed> frame = Optional.empty();
     while (frame.isEmpty() && !video.hasEnded()) {
       frame = video.poll();
     }
@@ -172,7 +265,7 @@ class VideoPredictionTest {
     VideoSource source =
         new VideoSource("camera", true, List.of("-f", "lavfi"), "testsrc=s=8x8:r=100:d=20");
     Set<ProcessHandle> others = ProcessHandle.current().children().collect(Collectors.toSet());
-    try (Ffmpeg video = new Ffmpeg(source, model(COLOURS).imageInput())) {
+    try (Ffmpeg video = new Ffmpeg(source, Optional.empty())) {
       Await.until(
           "ffmpeg ends",
           () -> ProcessHandle.current().children().allMatch(others::contains),

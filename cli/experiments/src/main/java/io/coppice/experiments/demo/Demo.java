@@ -8,10 +8,12 @@ import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.partner.card.ModelCard;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
@@ -34,8 +36,10 @@ import io.coppice.run.view.TrainedModels;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
@@ -188,6 +192,9 @@ public record Demo(
       ObjectNode json = summary.json(view, data.toString());
       describeModel(defined, model, json);
       verify(log, defined);
+      if (defined.algorithm().solvesHead()) {
+        keepPhotoModel(log, view, model, data.test());
+      }
       if (!data.trainBySite().isEmpty()) {
         say("%nEach site adapts the model to its data, and trains alone for comparison ...");
         SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
@@ -273,6 +280,29 @@ public record Demo(
       OnnxFile.adviceOnSize(compact).ifPresent(out::println);
     } catch (IllegalArgumentException e) {
       say("%nThe model has no compact ONNX file: %s", e.getMessage());
+    }
+  }
+
+  /** Where a demo keeps a photo model, with what only its data can tell. */
+  public static Path photoModel(Path directory, String run) {
+    return directory.resolve("models").resolve(run).resolve("model.onnx");
+  }
+
+  private void keepPhotoModel(Log log, RunView view, TrainedModel model, Dataset test) {
+    ModelCard card = ModelCard.of(model, log, view);
+    try {
+      card.testOn(test, true);
+      Optional<long[]> sum = RunModels.sum(model.round(), log, view.run());
+      card = sum.isPresent() ? card.knowing(view.run(), sum.get(), test, true) : card;
+    } catch (IllegalArgumentException e) {
+      say("The model cannot answer 'unknown': %s", e.getMessage());
+    }
+    Path file = photoModel(directory, model.run());
+    try {
+      Files.createDirectories(file.getParent());
+      card.write(file);
+    } catch (IOException e) {
+      throw UserError.failed(e, "%s cannot be written: %s", file, e.getMessage());
     }
   }
 

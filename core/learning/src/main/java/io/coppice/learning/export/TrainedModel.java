@@ -6,6 +6,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.data.image.ImageInput;
+import io.coppice.learning.data.image.Images;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
@@ -84,6 +85,11 @@ public record TrainedModel(
     PixelScaling scaling =
         data.means().isEmpty() ? PixelScaling.none(architecture.channels()) : data.scaling();
     return new ImageInput(architecture.stack().input(), data.imageFit(), scaling);
+  }
+
+  /** Whether it was trained on crops of objects. Such a model has the class {@code background}. */
+  public boolean namesObjects() {
+    return architecture.height() > 1 && data.classes().contains(Images.BACKGROUND);
   }
 
   /** The model after a partner has trained it further on its own data. */

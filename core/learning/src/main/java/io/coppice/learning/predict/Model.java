@@ -1,18 +1,27 @@
 package io.coppice.learning.predict;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.table.NewRows;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.predict.PhotoChecks.Pixels;
+import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.learning.training.Predictor;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalDouble;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,21 +40,60 @@ public final class Model implements AutoCloseable {
 
   private final TrainedModel model;
   private final Predictor predictor;
+  private final PhotoChecks checks;
+
+  /** The features that tell an unknown photo. */
+  private final int[] used;
+
   private boolean isClosed;
 
   /** For Coppice's own commands; other programs call {@link #open}. */
   public Model(TrainedModel trained) {
+    this(trained, PhotoChecks.NONE);
+  }
+
+  /** For Coppice's own commands. */
+  public Model(TrainedModel trained, PhotoChecks checks) {
     model = CompactModel.of(trained);
+    this.checks = checks;
+    used =
+        checks.known().isEmpty()
+            ? new int[0]
+            : KnownPhotos.usedFeatures(model.architecture().stack(), model.parameters());
     predictor = model.predictor(1, KernelPolicy.USUAL);
   }
 
   /**
    * Reads an ONNX file that Coppice has written. Later changes to the file have no effect.
    *
-   * @throws DataFormatException if the file is missing, damaged, or from another program
+   * <p>With {@code FILE.known.json} beside it, the model can answer that a photo {@linkplain
+   * Prediction#isUnknown is unknown}. With its card, it can warn that one {@linkplain
+   * Prediction#isDark is dark}.
+   *
+   * @throws DataFormatException if a file is missing, damaged, or from another program or model
    */
   public static Model open(Path file) {
-    return new Model(OnnxFile.read(file));
+    Path real;
+    try {
+      real = file.toRealPath(); // a link may change between the files
+    } catch (IOException e) {
+      real = file; // reading it will say why
+    }
+    TrainedModel trained = OnnxFile.read(real);
+    return new Model(
+        trained,
+        new PhotoChecks(brightness(real, trained), PhotoChecks.knownBeside(real, trained)));
+  }
+
+  private static OptionalDouble brightness(Path file, TrainedModel trained) {
+    try {
+      JsonNode card = new ObjectMapper().readTree(Path.of(file + ".card.json").toFile());
+      return card.path("run").asText().equals(trained.run())
+          ? PhotoChecks.brightnessIn(card)
+          : OptionalDouble.empty();
+    } catch (IOException e) {
+      return OptionalDouble.empty();
+    }
   }
 
   /** The columns that each row must have; empty unless the model takes a table. */
@@ -91,29 +139,110 @@ public final class Model implements AutoCloseable {
   }
 
   /**
-   * Predicts an image of any size, in colour or grey. One of a single colour gets no answer.
+   * Predicts an image of any size, in colour or grey. One that shows nothing, as from a covered
+   * lens, gets no answer. If its proportions differ from the model's, {@link #cutOff} says how much
+   * is not seen.
    *
    * @param image the bytes of a JPEG, PNG, WebP, GIF, BMP or TIFF file
    * @throws DataFormatException if they are no image, or the model takes none
    */
   public Prediction predict(byte[] image) {
-    return ofPixels(model.imageInput().read("This file", image));
+    return ofPixels(model.imageInput().read("This file", image), false);
   }
 
-  /** For Coppice's own commands: predicts a video frame, as {@code ImageInput} takes it. */
-  public Prediction predictFrame(byte[] rgb) {
-    return ofPixels(model.imageInput().read(rgb));
+  /**
+   * Predicts a region of an image, such as a gate. A model {@linkplain #namesObjects of objects}
+   * sees a square around it, as in training.
+   *
+   * @param image as for {@link #predict(byte[])}
+   * @throws DataFormatException as that method does, or if the region is not inside the image
+   */
+  public Prediction predict(byte[] image, Box region) {
+    return ofPixels(model.imageInput().read("This file", image, region, namesObjects()), true);
+  }
+
+  /** The same for a frame of a video. */
+  public Prediction predict(Frame frame, Box region) {
+    return ofPixels(model.imageInput().read(frame, region, namesObjects()), true);
+  }
+
+  /**
+   * Predicts a whole frame, as {@link #predict(byte[])} does a photo.
+   *
+   * @throws DataFormatException if the model takes no images
+   */
+  public Prediction predict(Frame frame) {
+    return ofPixels(model.imageInput().read(frame, frame.box(), false), false);
+  }
+
+  /** Whether it was trained on crops of objects. Such a model has the class {@code background}. */
+  public boolean namesObjects() {
+    return model.namesObjects();
+  }
+
+  /**
+   * The share of a picture or region that the model does not see, from 0 to 1.
+   *
+   * @param proportions its width, divided by its height
+   * @throws DataFormatException if the model takes no images
+   */
+  public double cutOff(double proportions) {
+    return model.imageInput().cutOff(proportions);
   }
 
   /** For Coppice's own commands: predicts a data set as it was read, in batches. */
   public PredictedData predictAll(Dataset data) {
-    return new PredictedData(model, data);
+    return new PredictedData(model, data, this);
   }
 
-  private Prediction ofPixels(float[] pixels) {
-    return PredictedData.hasOneColour(pixels, model.architecture().channels())
-        ? Prediction.EMPTY
-        : compute(pixels, List.of());
+  void checkNamesImages() {
+    var _ = model.imageInput();
+    if (model.data().target().isPresent()) {
+      throw new DataFormatException("The model predicts a number, so it cannot name objects.");
+    }
+  }
+
+  /**
+   * A model of whole photos has never seen the surroundings, and they confuse it. So it gets a
+   * tight square, which lacks at most a quarter of the box, as the middle of a 4:3 photo does.
+   *
+   * @param slack pixels by which the box may be too large on each side
+   */
+  Prediction predictObject(Frame frame, Box object, int slack) {
+    int shorter = Math.min(object.width(), object.height());
+    int side = Math.max(shorter - 2 * slack, Math.ceilDiv(3 * object.longerSide(), 4));
+    return predict(frame, namesObjects() ? object : object.square(side, frame.box()));
+  }
+
+  private Prediction ofPixels(float[] inputs, boolean isPart) {
+    return checked(
+        Pixels.of(model, model.architecture().stack().input(), inputs),
+        isPart,
+        () -> compute(inputs, List.of()));
+  }
+
+  /**
+   * The same for a sample of a data set.
+   *
+   * @param plain what its batch has computed, without the features that tell an unknown photo
+   */
+  Prediction ofSample(Dataset images, int sample, boolean isPart, Prediction plain) {
+    float[] inputs = new float[images.imageSize()];
+    images.copySample(sample, inputs, 0);
+    return checked(
+        Pixels.of(model, PhotoChecks.shape(images), inputs),
+        isPart,
+        () -> checks.known().isPresent() ? compute(inputs, List.of()) : plain);
+  }
+
+  /**
+   * @param isPart whether it is a part of a picture. Such a part may be plain, as an empty floor is
+   */
+  private Prediction checked(Pixels pixels, boolean isPart, Supplier<Prediction> answer) {
+    if (checks.isCovered(pixels) || (pixels.isPlain() && !isPart)) {
+      return Prediction.EMPTY;
+    }
+    return checks.isDark(pixels) ? answer.get().warning(Prediction.DARK) : answer.get();
   }
 
   private synchronized Prediction compute(float[] inputs, List<String> warnings) {
@@ -123,7 +252,10 @@ public final class Model implements AutoCloseable {
     predictor.read(inputs);
     predictor.compute();
     double[] outputs = Predictions.values(predictor, 0, model.data().target());
-    return Prediction.of(model.data(), predictor.predicted(0), outputs, warnings);
+    Prediction answer = Prediction.of(model.data(), predictor.predicted(0), outputs, warnings);
+    boolean isKnown =
+        checks.known().map(known -> known.isKnown(predictor.features(), used)).orElse(true);
+    return isKnown ? answer : answer.warning(Prediction.UNLIKE);
   }
 
   @Override

@@ -2,14 +2,13 @@ package io.coppice.learning.predict;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.table.NewRows;
 import io.coppice.learning.data.table.TableSamples;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
 /** The {@link Prediction} for each sample of a data set. */
@@ -18,21 +17,30 @@ public final class PredictedData {
   private final DataSpec model;
   private final Predictions outputs;
   private final Optional<NewRows> rows;
-  private final BitSet empty = new BitSet();
+  private final List<Prediction> images;
 
-  PredictedData(TrainedModel trained, Dataset data) {
+  PredictedData(TrainedModel trained, Dataset data, Model judge) {
     model = trained.data();
     outputs = new Predictions(trained, data);
     rows = TableSamples.of(data).map(table -> new NewRows(table, model));
-    IntPredicate isEmpty = data.samples().areImages() ? this::isBlankImage : this::isBlankRow;
-    IntStream.range(0, data.size()).filter(isEmpty).forEach(empty::set);
+    images =
+        IntStream.range(0, data.samples().areImages() ? data.size() : 0)
+            .mapToObj(
+                i ->
+                    judge.ofSample(outputs.inputs(), i, Images.part(data, i).isPresent(), plain(i)))
+            .toList();
   }
 
   public Prediction get(int sample) {
+    if (!images.isEmpty()) {
+      return images.get(sample);
+    }
+    return isBlankRow(sample) ? Prediction.EMPTY : plain(sample);
+  }
+
+  private Prediction plain(int sample) {
     List<String> doubts = rows.map(table -> table.doubts(sample)).orElse(List.of());
-    return empty.get(sample)
-        ? Prediction.EMPTY
-        : Prediction.of(model, outputs.predicted(sample), outputs.values(sample), doubts);
+    return Prediction.of(model, outputs.predicted(sample), outputs.values(sample), doubts);
   }
 
   /** The network's outputs, also for empty samples, and their scores. */
@@ -47,17 +55,5 @@ public final class PredictedData {
 
   private boolean isBlankRow(int sample) {
     return rows.filter(table -> table.missing(sample) == 1).isPresent();
-  }
-
-  private boolean isBlankImage(int sample) {
-    Dataset images = outputs.inputs();
-    float[] pixels = new float[images.imageSize()];
-    images.copySample(sample, pixels, 0);
-    return hasOneColour(pixels, images.channels());
-  }
-
-  static boolean hasOneColour(float[] pixels, int channels) {
-    int plane = pixels.length / channels;
-    return IntStream.range(0, pixels.length).allMatch(i -> pixels[i] == pixels[i - i % plane]);
   }
 }

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * warning. Immutable.
  *
  * @param label the predicted class; null if the model predicts a number, or gives no answer. With
- *     class weights, a rare class can win without the highest probability
+ *     class weights, a rare class can win without the highest probability. It is {@code unknown}
+ *     for a photo that is {@linkplain #isUnknown unlike the training data}
  * @param probabilities of all classes, each in [0, 1], in the model's order; empty without a label
  * @param value the predicted number, in the unit of the training data; null if the model predicts a
  *     class, or gives no answer
@@ -26,6 +28,10 @@ public record Prediction(
     List<String> warnings) {
 
   static final Prediction EMPTY = none("empty");
+
+  static final String UNKNOWN = "unknown";
+  static final String UNLIKE = "unlike the training photos";
+  static final String DARK = "much darker than the training photos";
 
   public Prediction {
     probabilities = Collections.unmodifiableMap(new LinkedHashMap<>(probabilities));
@@ -49,6 +55,24 @@ public record Prediction(
       probabilities.put(model.classes().get(c), outputs[c]);
     }
     return new Prediction(model.classes().get(predicted), probabilities, null, warnings);
+  }
+
+  /** The same with a further warning, unless there is no answer. */
+  Prediction warning(String text) {
+    List<String> all = Stream.concat(warnings.stream(), Stream.of(text)).toList();
+    return isAnswered()
+        ? new Prediction(text.equals(UNLIKE) ? UNKNOWN : label, probabilities, value, all)
+        : this;
+  }
+
+  /** Whether a photo is unlike all classes. Its probabilities then only show the nearest one. */
+  public boolean isUnknown() {
+    return warnings.contains(UNLIKE);
+  }
+
+  /** Whether a photo is much darker than the training photos. */
+  public boolean isDark() {
+    return warnings.contains(DARK);
   }
 
   /** Whether there is a label or a value. */

@@ -43,36 +43,59 @@ public record ImageInput(Shape shape, ImageFit fit, PixelScaling scaling) {
    * @throws DataFormatException if it is not an image, or damaged
    */
   public float[] read(String name, byte[] file) {
+    return read(new ImageFile(name, () -> new ByteArrayInputStream(file)));
+  }
+
+  /**
+   * Decodes a region of an image.
+   *
+   * @param isObject whether the network sees the region's {@linkplain Box#crop crop}
+   * @throws DataFormatException if it is not an image, or the region is not inside it
+   */
+  public float[] read(String name, byte[] file, Box region, boolean isObject) {
+    Photo photo = new Photo(new ImageFile(name, () -> new ByteArrayInputStream(file)));
+    return read(photo.part(region, isObject, region.toString()));
+  }
+
+  private float[] read(ImageFile file) {
     try {
-      Image decoded =
-          new ImageFile(name, () -> new ByteArrayInputStream(file))
-              .decode(Math.max(shape.height(), shape.width()));
-      return values(decoded.fitted(fit, shape.height(), shape.width()));
+      return values(file.decode(Math.max(shape.height(), shape.width())));
     } catch (UnusableException e) {
       throw new DataFormatException(e, e.getMessage());
     }
   }
 
   /**
-   * Reads a frame that already has the network's height and width.
+   * The same for a region of a frame.
    *
-   * @param rgb in the order row, column, colour; three colours even for a grey network
-   * @return the network's input, in the order channel, row, column
+   * @throws DataFormatException if the region is not inside the frame
    */
-  public float[] read(byte[] rgb) {
-    Image image = new Image(3, shape.height(), shape.width());
-    int plane = shape.positions();
-    for (int c = 0; c < 3; c++) {
-      for (int i = 0; i < plane; i++) {
-        image.pixels()[c * plane + i] = rgb[3 * i + c];
-      }
+  public float[] read(Frame frame, Box region, boolean isObject) {
+    if (!frame.box().contains(region)) {
+      throw new DataFormatException(
+          "The region %s is not inside the frame of %d x %d pixels.",
+          region, frame.width(), frame.height());
     }
-    return values(image);
+    int side = Math.max(shape.height(), shape.width());
+    return values(
+        isObject
+            ? frame.part(region.crop(frame.box())).fitted(ImageFit.STRETCH, side, side)
+            : frame.part(region));
   }
 
-  private float[] values(Image fitted) {
+  /**
+   * The share of a picture that the network does not see, from 0 to 1.
+   *
+   * @param proportions the picture's width, divided by its height
+   */
+  public double cutOff(double proportions) {
+    double ratio = proportions * shape.height() / shape.width();
+    return fit == ImageFit.CROP ? 1 - Math.min(ratio, 1 / ratio) : 0;
+  }
+
+  private float[] values(Image image) {
     float[] values = new float[shape.size()];
-    fitted.in(shape.channels()).copy(values, 0);
+    image.fitted(fit, shape.height(), shape.width()).in(shape.channels()).copy(values, 0);
     scaling.apply(values, 0, shape.positions());
     return values;
   }

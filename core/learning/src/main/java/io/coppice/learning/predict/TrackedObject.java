@@ -1,0 +1,23 @@
+package io.coppice.learning.predict;
+
+import io.coppice.learning.data.image.Box;
+
+/**
+ * A moving object in one frame. Immutable.
+ *
+ * @param track its number, from 1; the same in all frames until it leaves
+ * @param box in pixels of the frame; where it was last seen if it leaves
+ * @param prediction the vote of its frames so far; no answer without a model
+ */
+public record TrackedObject(int track, State state, Box box, Prediction prediction) {
+
+  /** Each track that appears also leaves, once. */
+  public enum State {
+    APPEARS,
+    MOVES,
+    /** It is gone, or has stood still for several seconds. */
+    LEAVES,
+    /** The model takes it for background, such as a shadow. It may still appear. */
+    IGNORED
+  }
+}
