@@ -16,6 +16,7 @@ import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.learning.data.table.MappingAdvice;
 import io.coppice.partner.models.LabelCheck;
 import io.coppice.partner.models.LocalBaseline;
 import io.coppice.partner.models.ModelStore;
@@ -513,6 +514,8 @@ public final class PartnerNode implements AutoCloseable {
       if (data.refreshFor(run.id())) { // the next look may be minutes away
         onNewData(List.of(run.id()));
       }
+      MappingAdvice.onUnknownClasses(data.newest(), run.dataSpec())
+          .ifPresent(advice -> say("Warning: Run " + run.id() + ": " + advice));
       return Optional.of(data.schema());
     }
 

@@ -7,11 +7,13 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.table.TableSamples;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.ContentDigest;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -19,7 +21,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.IntPredicate;
+import java.util.function.IntToLongFunction;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -29,14 +33,25 @@ import java.util.stream.Stream;
  * Chooses the samples for private runs without noise, so that the difference of two sums shows no
  * single person. It keeps a {@link CohortHistory} of keyed hashes in the partner's directory.
  */
+/*
+ * A mapping in data.yaml changes what runs read, but no person. If it made all rows new, one new
+ * person could hide among them. So the main history knows the cells of the files. But mapping a rare
+ * word changes only a few rows, so a second history knows the mapped words.
+ */
 public final class DifferencingGuard {
 
   private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
+
+  private static final String ALL = "samples.txt";
+  private static final String MAPPED = "samples-mapped.txt";
 
   private final PartnerHome home;
   private final String file;
 
   private final CohortHistory history;
+
+  /** Of the main history, once words have been mapped. */
+  private Optional<DifferencingGuard> mapped = Optional.empty();
 
   /** Tell rows apart. They stay the same, otherwise a further column would make all rows new. */
   private final List<String> columns;
@@ -49,7 +64,11 @@ public final class DifferencingGuard {
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   public DifferencingGuard(PartnerHome home, Dataset data) {
-    this(home, data, LEAST, "samples.txt", () -> columns(data));
+    this(home, data, LEAST, ALL, () -> titles(data));
+    if (TableSamples.of(data).filter(TableSamples::hasMappedWords).isPresent()
+        || Files.exists(home.file(MAPPED))) {
+      mapped = Optional.of(new DifferencingGuard(home, data, LEAST, MAPPED, () -> columns));
+    }
   }
 
   /**
@@ -64,7 +83,10 @@ public final class DifferencingGuard {
         prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
-                    run.columns().stream().map(Feature::name),
+                    run.columns().stream()
+                        .map(Feature::name)
+                        // Statistics count a column that the table lacks as missing.
+                        .filter(name -> TableSamples.of(data).filter(t -> t.has(name)).isPresent()),
                     run.label().filter(data.features()::contains).stream())
                 .toList());
   }
@@ -74,7 +96,9 @@ public final class DifferencingGuard {
     this.home = home;
     this.file = file;
 
-    List<String> lines = home.lines(file);
+    // Before the first mapping, both histories were the same.
+    boolean isFirstMapping = file.equals(MAPPED) && Files.notExists(home.file(file));
+    List<String> lines = home.lines(isFirstMapping ? ALL : file);
     this.columns =
         lines.isEmpty()
             ? firstColumns.get()
@@ -86,8 +110,13 @@ public final class DifferencingGuard {
       history = new CohortHistory(least, lines.stream().skip(1));
       ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
       Map<Long, Integer> copies = new HashMap<>();
+      Optional<IntToLongFunction> rows =
+          TableSamples.of(data)
+              .filter(_ -> file.equals(ALL) || file.equals(MAPPED))
+              .map(table -> table.hashes(columns, file.equals(MAPPED)));
       for (int i = 0; i < data.size(); i++) {
-        long content = data.content(i, columns);
+        long content =
+            rows.isPresent() ? rows.get().applyAsLong(data.position(i)) : data.content(i, columns);
         present.put(
             data.position(i),
             history.number(
@@ -130,6 +159,11 @@ public final class DifferencingGuard {
       chosen = history.choose(chosen);
     }
     return chosen.size() == wanted.size() ? wanted : choose(histories, chosen);
+  }
+
+  private static List<String> titles(Dataset data) {
+    List<String> names = columns(data);
+    return TableSamples.of(data).map(table -> table.titles(names)).orElse(names);
   }
 
   /** Row numbers and the date of an export change without any news about a person. */
@@ -187,11 +221,14 @@ public final class DifferencingGuard {
   Dataset choose(Dataset wanted) {
     BitSet all = numbers(wanted);
     BitSet chosen = history.choose(all, new SecureRandom());
-    return chosen.equals(all) ? wanted : part(wanted, chosen::get);
+    Dataset allowed = chosen.equals(all) ? wanted : part(wanted, chosen::get);
+    Dataset byBoth = mapped.map(other -> other.choose(allowed)).orElse(allowed);
+    return byBoth.size() == allowed.size() ? allowed : choose(byBoth);
   }
 
   /** Remembers a cohort before it is used. */
   void remember(Dataset chosen) {
+    mapped.ifPresent(other -> other.remember(chosen));
     if (history.add(numbers(chosen))) {
       String head =
           columns.stream()

@@ -7,6 +7,7 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.SchemaSkew;
+import io.coppice.learning.data.table.TableSamples;
 import io.coppice.learning.data.table.ValueGroup;
 import io.coppice.learning.random.SplitMix64;
 import io.coppice.run.AgentData;
@@ -97,7 +98,9 @@ public final class LocalDataSource implements PartnerData {
     Path own = home.directory().toAbsolutePath().normalize();
     Path all = path.toAbsolutePath().normalize();
     try (Stream<Path> files = Files.walk(all, FileVisitOption.FOLLOW_LINKS)) {
-      return files
+      Stream<Path> options =
+          Files.isRegularFile(all) ? Stream.of(all.resolveSibling("data.yaml")) : Stream.empty();
+      return Stream.concat(files, options)
           .filter(file -> all.startsWith(own) || !file.startsWith(own))
           .map(Path::toFile)
           .filter(File::canRead)
@@ -196,8 +199,15 @@ public final class LocalDataSource implements PartnerData {
 
   private synchronized void take(AgentData data) {
     earlier = earlier == null ? newest : earlier;
+    if (!hidden(earlier).containsAll(hidden(data))) {
+      earlier = null; // they would still show the column
+    }
     newest = data;
     schema = new ExpectedSchema(data.train());
+  }
+
+  private static List<String> hidden(AgentData data) {
+    return TableSamples.of(data.train()).map(TableSamples::hidden).orElse(List.of());
   }
 
   /** The partner's test data, which no run trains on; empty if it has none. */

@@ -3,6 +3,7 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -160,6 +161,43 @@ class DifferencingGuardTest {
     table("a,b,class", IntStream.range(0, 70), DifferencingGuardTest::row);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
     assertThat(data.newest().size()).isEqualTo(70);
+  }
+
+  /** Nobody is named, and the first three rows have a misspelt class. */
+  private Dataset useMapped(String head, int rows, String options) throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), options);
+    return use(table(head, IntStream.range(0, rows), i -> row(i) + (i < 3 ? "l" : "")));
+  }
+
+  @Test
+  void aMappingOfAllRowsHidesNoNewPerson() throws IOException {
+    useMapped("a,b,class", 100, "");
+    for (String options :
+        List.of(
+            "columns: {a: x}",
+            "columns: {a: b, b: a}",
+            "classes: {ill: well, well: ill}",
+            "ignore: [a]\nmissing: [a, c]")) {
+      assertThat(useMapped("a,b,class", 101, options).size()).as(options).isEqualTo(100);
+    }
+    assertThat(useMapped("other,b,class", 101, "columns: {other: a}").size()).isEqualTo(100);
+  }
+
+  @Test
+  void aMappingOfFewRowsNeedsFiftyChanges() throws IOException {
+    useMapped("a,b,class", 200, "");
+    String options = "classes: {illl: ill, welll: well}";
+    Dataset first = useMapped("a,b,class", 200, options);
+    assertThat(first.size()).isEqualTo(150);
+    assertThat(useMapped("a,b,class", 200, options).positions()).isEqualTo(first.positions());
+  }
+
+  @Test
+  void statisticsMayNameAColumnThatTheTableLacks() throws IOException {
+    DataSpec run = table("a,b,class", IntStream.range(0, 60), DifferencingGuardTest::row).spec();
+    Dataset lacking = table("a,c,class", IntStream.range(0, 60), DifferencingGuardTest::row);
+    assertThat(new DifferencingGuard(home(), lacking, run, "counted-").choose(lacking).size())
+        .isEqualTo(60);
   }
 
   @Test

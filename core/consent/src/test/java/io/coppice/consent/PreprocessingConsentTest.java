@@ -135,6 +135,17 @@ class PreprocessingConsentTest {
     return site.data.samplesFor(run).fit(run).train();
   }
 
+  @Test
+  void aColumnThatWasJustHiddenIsNotTakenFromTheEarlierData() throws Exception {
+    Site site = partner("north", rows(100, 40));
+    RunDefinition run =
+        run(
+            "{label: label, classes: [ill, well], columns: [{kind: category, name: work, values: [clerk, nurse]}]}");
+    Files.writeString(directory.resolve("data.yaml"), "ignore: [work]");
+    assertThat(List.of(site.data.refresh(), site.data.refresh())).containsExactly(false, true);
+    assertThat(site.data.samplesFor(run).train().features()).doesNotContain("work");
+  }
+
   private String answer(Site data, RunDefinition run) {
     try {
       samples(data, run);
@@ -390,6 +401,6 @@ class PreprocessingConsentTest {
   @Test
   void theOwnerReadsWhichWordsARunLacks() throws IOException {
     samples(partner("a", rows(90, 45)), run(USUAL.replace("clerk, nurse", "Clerk, cook")));
-    assertThat(said).anyMatch(line -> line.endsWith("count as 'other': nurse (30)."));
+    assertThat(said).anyMatch(line -> line.contains("count as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
   }
 }

@@ -511,7 +511,7 @@ public final class Dataset {
         with(samples, labelledBy(spec.label(), spec.target()).labels.numberedAs(spec.classes()))
             .labelled();
     Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
-    own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT);
+    own.where(i -> !rare.contains(own.className(i))).known(spec, DataSpec.USUAL_LEFT_OUT, samples);
   }
 
   /**
@@ -560,7 +560,7 @@ public final class Dataset {
     return all.labelled()
         .counting(all, ", because they have no label.")
         .prepare(spec)
-        .known(spec, spec.leftOut());
+        .known(spec, spec.leftOut(), all.samples);
   }
 
   /** Says how many of all samples these lack, and why. */
@@ -610,7 +610,7 @@ public final class Dataset {
   }
 
   /** Leaves out the samples whose class the run does not know, unless there are too many. */
-  private Dataset known(DataSpec spec, double leftOut) {
+  private Dataset known(DataSpec spec, double leftOut, Samples read) {
     Dataset known = where(this::isKnown);
     if (known.size() == size()) {
       return this;
@@ -622,7 +622,7 @@ public final class Dataset {
             "%sThere is no class '%s' in this run; its classes are %s.",
             unknown.place(), unknown.name(), DataSpec.listed(spec.classes()));
     if (size() - known.size() > leftOut * size()) {
-      throw new DataFormatException(reason);
+      throw new DataFormatException("%s%s", reason, read.adviceOnClasses(spec));
     }
     return known.counting(this, ". " + reason);
   }

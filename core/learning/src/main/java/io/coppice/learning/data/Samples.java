@@ -51,6 +51,11 @@ public interface Samples {
     return Optional.empty();
   }
 
+  /** A sentence to append on how to map classes that a run does not know; it may be empty. */
+  default String adviceOnClasses(DataSpec spec) {
+    return "";
+  }
+
   /** A hash of these columns of a sample; empty if it has no columns. */
   default OptionalLong hash(int sample, List<String> columns) {
     return OptionalLong.empty();

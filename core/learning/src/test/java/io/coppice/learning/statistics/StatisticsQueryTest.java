@@ -288,9 +288,9 @@ class StatisticsQueryTest {
         .asString()
         .contains("reads only 0");
     assertThat(ValueGroup.leftOut(second, asked, true))
-        .singleElement()
-        .asString()
-        .contains("date_of_death", "work");
+        .satisfiesExactly(
+            absent -> assertThat(absent).contains("You lack", "'missing: [work]'"),
+            unread -> assertThat(unread).contains("Not read here", "date_of_death"));
 
     TableStatistics found = statistics(first, second);
     assertThat(found.columns()).extracting(Distribution::missing).containsExactly(0L, 200L, 100L);

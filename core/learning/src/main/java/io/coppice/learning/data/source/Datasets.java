@@ -116,7 +116,7 @@ public final class Datasets {
           if (split == Split.TEST) {
             return source.test().orElse(source.train()).get();
           }
-          Dataset train = source.train().get();
+          Dataset train = checkMapping(path, source.train().get());
           boolean isLabelOpen =
               TableSamples.of(train).filter(TableSamples::isLabelGuessed).isPresent();
           return isLabelOpen && source.test().isPresent()
@@ -191,7 +191,7 @@ public final class Datasets {
 
   private static Parts parts(
       Path path, DataSource source, Function<Dataset, Map<String, int[]>> sites) {
-    Dataset found = source.train().get();
+    Dataset found = checkMapping(path, source.train().get());
     Optional<Dataset> test = source.test().map(Supplier::get);
     Dataset train =
         test.map(own -> TableSamples.withLabelMissingIn(own, found)).orElse(found).labelled();
@@ -211,6 +211,15 @@ public final class Datasets {
     return labelled.hasClasses() && !areHidden
         ? new Parts(train, labelled.labelled(), false)
         : holdOut(path, train.noting(List.of(unlabelled(labelled))), sites);
+  }
+
+  private static Dataset checkMapping(Path path, Dataset data) {
+    if (data.features().isEmpty() && Files.isDirectory(path) && TableOptions.hasMapping(path)) {
+      throw new DataFormatException(
+          "data.yaml maps names only in tables, but %s has images or arrays. Rename their classes in the data.",
+          path);
+    }
+    return data;
   }
 
   /** Readers check their input. This turns every other failure into a sentence. */

@@ -112,7 +112,12 @@ record ClassColumn(Optional<Column> column, String remark) {
   }
 
   private static Optional<String> title(Table table, Optional<String> name) {
-    return table.options().label().or(() -> name).or(table::marked);
+    return table
+        .options()
+        .label()
+        .map(table.mapping()::name)
+        .or(() -> name)
+        .or(() -> table.marked().map(table.mapping()::name));
   }
 
   private static ClassColumn unknown(String question, Object... values) {
@@ -211,7 +216,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     boolean areCodes =
         label.areWhole()
             && label.different() <= MOST_NUMBERED
-            && (Role.namesClasses(label) || table.marked().equals(Optional.of(label.name())));
+            && (Role.namesClasses(label) || table.marked().equals(Optional.of(label.title())));
     return Labels.areTooMany(label.different(), label.filled())
         || (label.isNumber() && label.different() > MOST_CLASSES && !areCodes);
   }

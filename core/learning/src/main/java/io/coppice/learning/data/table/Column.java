@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -35,7 +36,12 @@ final class Column {
   private static final int LEAST_CODES = 3;
   private static final int LEAST_DIFFERENT = 10;
 
-  private final String name;
+  private final String title;
+  private String name;
+
+  /** The cells of the file, if a mapping has changed them. */
+  private Column original = this;
+
   private boolean keepsWords;
   private float[] numbers = new float[1024];
   private int[] words = new int[1024];
@@ -57,12 +63,42 @@ final class Column {
    * @param keepsWords whether to know any number of words, because they may name files or people
    */
   Column(String name, boolean keepsWords) {
+    this.title = name;
     this.name = name;
     this.keepsWords = keepsWords;
   }
 
+  /** What runs call it. */
   String name() {
     return name;
+  }
+
+  /** What the file calls it. */
+  String title() {
+    return title;
+  }
+
+  void rename(String mapped) {
+    name = mapped;
+  }
+
+  /** The same column before its words were mapped. */
+  Column original() {
+    return original;
+  }
+
+  /** A copy with other words, and the same role. */
+  Column translated(UnaryOperator<String> mapping) {
+    Column copy = new Column(title, true);
+    List<String> mapped = dictionary.stream().map(mapping).toList();
+    for (int row = 0; row < size; row++) {
+      String word = mapped.get(word(row));
+      copy.add(word, word.equals(text(row)) ? numbers[row] : Notation.POINT.number(word));
+    }
+    copy.name = name;
+    copy.role = role();
+    copy.original = this;
+    return copy;
   }
 
   int size() {
@@ -138,6 +174,9 @@ final class Column {
 
   /** Takes the cells of these rows, in this order. Each row must occur once. */
   void reorder(int[] rows) {
+    if (original != this) {
+      original.reorder(rows);
+    }
     float[] before = numbers.clone();
     for (int i = 0; i < rows.length; i++) {
       numbers[i] = before[rows[i]];

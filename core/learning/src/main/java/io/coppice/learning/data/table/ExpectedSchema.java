@@ -11,10 +11,12 @@ import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
@@ -38,7 +40,9 @@ public final class ExpectedSchema {
     WORDS("words"),
     /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
     CODES("codes"),
-    UNREAD("not read");
+    UNREAD("not read"),
+    /** Declared in data.yaml. */
+    MISSING("missing");
 
     final String text;
 
@@ -79,7 +83,10 @@ public final class ExpectedSchema {
       TableSamples rows = TableSamples.of(data).orElseThrow();
       boolean isUnread =
           column.role() != Role.VALUES && !isLabel(column) && column.isMostlyFilled(firstRows);
-      Kind kind = isUnread ? Kind.UNREAD : kind(column, firstRows);
+      Kind kind =
+          !rows.table().isInFile(column)
+              ? Kind.MISSING
+              : isUnread ? Kind.UNREAD : kind(column, firstRows);
       kinds.put(column, kind);
       IntUnaryOperator row = i -> rows.lastRow(data.position(i));
       if (isLabel(column)) {
@@ -258,13 +265,39 @@ public final class ExpectedSchema {
 
   private void checkTitles(DataSpec spec, List<Feature> needed) {
     data.checkColumns(spec);
-    table.ifPresent(own -> needed.forEach(feature -> own.column(feature.name())));
+    TableSamples.of(data)
+        .ifPresent(rows -> needed.forEach(one -> rows.needed(one, spec.columns())));
     TableSamples.of(data).ifPresent(rows -> rows.privateLabel(spec, firstRows));
   }
 
-  /** The same for statistics, which need only the label and the columns of numbers. */
+  /**
+   * The same for statistics, which may go without columns of words. They need one known class:
+   * otherwise the training would learn {@code 0} and {@code 1} as further classes.
+   */
   public void checkTitlesOfStatistics(DataSpec spec) {
-    checkTitles(spec, spec.columns().stream().filter(ExpectedSchema::isNeeded).toList());
+    // With a column to spare, another title is likely. Training would drop the column for all.
+    Set<Column> spare = new HashSet<>(kinds.keySet());
+    spare.removeIf(column -> !Set.of(Kind.WORDS, Kind.CODES).contains(kinds.get(column)));
+    spec.columns().forEach(feature -> find(feature.name()).ifPresent(spare::remove));
+    Optional<Column> named = table.flatMap(rows -> ClassColumn.byTitle(rows, spec.label()));
+    named.ifPresent(spare::remove);
+    checkTitles(
+        spec,
+        spec.columns().stream()
+            .filter(
+                c -> isNeeded(c) || (!spare.isEmpty() && !table.orElseThrow().isHidden(c.name())))
+            .toList());
+    List<String> own = named.map(words::get).orElse(List.of());
+    if (spec.target().isEmpty()
+        && own.size() > 1
+        && !spec.classes().isEmpty()
+        && own.stream().noneMatch(new Vocabulary(spec.classes())::contains)) {
+      throw new DataFormatException(
+          "%s has none of the run's classes, which are %s.%s",
+          table.orElseThrow().file(),
+          DataSpec.listed(spec.classes()),
+          data.samples().adviceOnClasses(spec));
+    }
   }
 
   /** Statistics ask for numbers only if the first table uses them, so a wrong title is likely. */

@@ -46,7 +46,7 @@ public final class NewRows {
     this.samples = samples;
     this.model = model;
     for (Feature feature : model.columns()) {
-      read.put(feature, samples.table().column(feature.name()));
+      read.put(feature, samples.needed(feature, model.columns()));
       if (feature instanceof Feature.Category(String name, List<String> values)) {
         words.put(name, new Vocabulary(values));
       }

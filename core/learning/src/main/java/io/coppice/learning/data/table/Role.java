@@ -122,7 +122,7 @@ enum Role {
 
   /** Whether a column names people beyond doubt, even if its owner keeps it as a feature. */
   static boolean surelyNamesPeople(Column column) {
-    return title(column.name()).matches(String.join("|", PERSON, ID, NUMBERED))
+    return title(column.title()).matches(String.join("|", PERSON, ID, NUMBERED))
         && column.different() >= MANY;
   }
 
@@ -133,19 +133,19 @@ enum Role {
 
   /** Whether the title of a label says that its numbers are names. */
   static boolean namesClasses(Column label) {
-    return title(label.name()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
+    return title(label.title()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
   }
 
   /** Whether a column names a few places, each with many people. Many sites may be homes. */
   static boolean namesPlaces(Column column) {
     return column.role() == THINGS
         && column.different() < MANY
-        && title(column.name()).matches(PLACE);
+        && title(column.title()).matches(PLACE);
   }
 
   /** Whether a column may say when its rows were recorded. */
   static boolean tellsTime(Column column) {
-    String title = title(column.name());
+    String title = title(column.title());
     boolean hasDates =
         column.role() == DATES
             || (column.role() == VALUES && !column.isNumber() && has(column, DATE));
@@ -156,7 +156,7 @@ enum Role {
 
   /** Whether a column of numbers counts from a fixed day. */
   static boolean isTimestamp(Column column) {
-    return column.range().getMin() >= SECONDS || title(column.name()).matches("time ?stamp.*");
+    return column.range().getMin() >= SECONDS || title(column.title()).matches("time ?stamp.*");
   }
 
   /** Whether a column with this title and cell must know all its values, to order the rows. */
@@ -166,7 +166,7 @@ enum Role {
 
   /** Whether a column seems to hold the time until an event, which one of the others may tell. */
   static boolean isSurvivalTime(Column column, List<Column> others) {
-    String title = title(column.name());
+    String title = title(column.title());
     boolean fits =
         title.matches(SURVIVAL)
             || (title.matches(DURATION) && others.stream().anyMatch(Role::isEvent));
@@ -179,13 +179,13 @@ enum Role {
 
   /** Whether a column seems to say if an event was seen before the observation ended. */
   static boolean isEvent(Column column) {
-    return column.different() <= 3 && title(column.name()).matches(EVENT);
+    return column.different() <= 3 && title(column.title()).matches(EVENT);
   }
 
   /** Whether a column says who or where somebody is. Few people want to predict that. */
   static boolean isBackground(Column column) {
     return column.role().isName()
-        || title(column.name())
+        || title(column.title())
             .matches("sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
   }
 
@@ -200,12 +200,12 @@ enum Role {
   }
 
   static Role of(Column column) {
-    String title = title(column.name());
+    String title = title(column.title());
     boolean isNumber = column.isNumber();
     // Trials number their patients by site: 12.07 is the seventh of site 12.
     boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
     // One odd name must not turn all others into measurements.
-    boolean areWhole = column.areWhole() || (mayName(column.name()) && has(column, "\\d+"));
+    boolean areWhole = column.areWhole() || (mayName(column.title()) && has(column, "\\d+"));
     if (column.filled() == 0 || (isNumber && !areWhole && !arePeople)) {
       return VALUES;
     }

@@ -57,9 +57,11 @@ public final class SchemaSkew {
                 .toList();
         notes.addIf(
             !words.isEmpty(),
-            "%s: these words are not in the run, and count as 'other': %s.",
+            "%s: these words are not in the run, and count as 'other': %s.%s",
             name,
-            DataSpec.listed(words));
+            DataSpec.listed(words),
+            MappingAdvice.forWords(
+                TableSamples.of(data).orElseThrow().table(), column.get(), values));
       }
     }
     return notes.list();

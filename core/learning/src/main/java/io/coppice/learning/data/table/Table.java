@@ -48,7 +48,7 @@ public final class Table {
   private final List<Part> parts = new ArrayList<>();
   private final Notes notes = new Notes();
 
-  /** Also those that are ignored or have no name: they may still name people. */
+  /** By their title in the file. Also those that are ignored or nameless: they may name people. */
   private final Map<String, Column> all = new LinkedHashMap<>();
 
   /** The number of each row in its file. */
@@ -83,6 +83,15 @@ public final class Table {
 
   TableOptions options() {
     return options;
+  }
+
+  Mapping mapping() {
+    return options.mapping();
+  }
+
+  /** Whether the owner ignores the column with this title. */
+  boolean isHidden(String title) {
+    return options.ignore().stream().anyMatch(title::equalsIgnoreCase);
   }
 
   /** What people should know about how the table was read. */
@@ -209,7 +218,7 @@ public final class Table {
         TimeColumn.among(
             allColumns().stream()
                 .filter(column -> column != label.orElse(null))
-                .filter(column -> !column.isNumber() || !options.keep().contains(column.name()))
+                .filter(column -> !column.isNumber() || !options.keep().contains(column.title()))
                 .filter(column -> options.window() > 1 || !Role.isSurvivalTime(column, columns()))
                 .toList(),
             notes);
@@ -303,7 +312,7 @@ public final class Table {
         .filter(
             column ->
                 column.role().isName()
-                    || (options.keep().contains(column.name()) && Role.surelyNamesPeople(column)))
+                    || (options.keep().contains(column.title()) && Role.surelyNamesPeople(column)))
         .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
         .sorted(
             Comparator.comparing(
@@ -370,17 +379,54 @@ public final class Table {
     all.remove(column.name());
   }
 
+  /** Finds the columns by their new names from now on. */
+  void indexColumns() {
+    List<Column> renamed = columns();
+    columns.clear();
+    renamed.forEach(column -> columns.put(column.name(), column));
+  }
+
+  void replace(Column column, Column translated) {
+    columns.put(column.name(), translated);
+    all.replace(column.title(), column, translated);
+  }
+
+  /** Adds an empty column that the files lack. */
+  void addAbsent(String name) {
+    Column column = new Column(name, false);
+    IntStream.range(0, rows).forEach(_ -> column.add("", Float.NaN));
+    columns.put(name, column);
+  }
+
+  boolean isInFile(Column column) {
+    return all.get(column.title()) == column;
+  }
+
+  /**
+   * A column of the files, even if it is ignored: by its title, or else by its mapped name.
+   *
+   * @throws DataFormatException if there is none
+   */
+  Column inFile(String title) {
+    return Optional.ofNullable(all.get(title))
+        .or(() -> all.values().stream().filter(c -> c.title().equalsIgnoreCase(title)).findFirst())
+        .filter(column -> column.size() == rows)
+        .or(() -> find(title).filter(this::isInFile))
+        .orElseThrow(() -> new DataFormatException("%s has no column %s.", file(), title));
+  }
+
   /**
    * The samples: rows, or windows of successive rows of a file.
    *
    * @throws DataFormatException if there are none
    */
   public Dataset build() {
-    checkNamed("ignore", options.ignore());
+    checkNamed("ignore", mapping().isForNewRows() ? List.of() : options.ignore());
     checkNamed(
         options.identifier().isPresent() ? "identifier" : "together",
         options.together().stream().toList());
     checkNamed("keep", options.keep());
+    mapping().applyTo(this);
     findTime();
     if (!images.isEmpty()) {
       return ImageTable.read(this);
@@ -434,8 +480,12 @@ public final class Table {
     for (String name : names) {
       if (!all.containsKey(name)) {
         throw new DataFormatException(
-            "%s: '%s' names a column %s, which %s lacks.",
-            file().resolveSibling(TableOptions.FILE), option, name, file());
+            "%s: '%s' names a column %s, which %s lacks.%s",
+            file().resolveSibling(TableOptions.FILE),
+            option,
+            name,
+            file(),
+            mapping().replaces(name) ? " It needs the title that the file has." : "");
       }
     }
   }

@@ -1,7 +1,6 @@
 package io.coppice.learning.data.table;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Microaggregation;
 import io.coppice.learning.data.Notes;
@@ -50,12 +49,7 @@ record TableInputs(
     List<Column> columns = new ArrayList<>();
     List<List<int[]>> inputs = new ArrayList<>();
     for (Feature feature : features) {
-      if (table.find(feature.name()).isEmpty()) {
-        throw new DataFormatException(
-            "%s has no column %s, which the run needs; it has %s.",
-            table.file(), feature.name(), DataSpec.listed(samples.features()));
-      }
-      Column column = table.column(feature.name());
+      Column column = samples.needed(feature, features);
       if (samples.dividing().equals(Optional.of(column))) {
         throw new DataFormatException(
             "The run learns from %s, so it cannot divide the data.", column.name());

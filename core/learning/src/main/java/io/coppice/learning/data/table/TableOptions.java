@@ -20,10 +20,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.constructor.SafeConstructor;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.reader.UnicodeReader;
 
 /**
  * Options for tables, from {@value #FILE} beside them. So agents, demo and checks all use the same
@@ -44,6 +48,7 @@ import org.yaml.snakeyaml.error.YAMLException;
  * @param separator between cells
  * @param decimal the decimal mark
  * @param header whether the first line names the columns
+ * @param mapping from the keys that translate names
  */
 public record TableOptions(
     Optional<String> label,
@@ -59,7 +64,8 @@ public record TableOptions(
     Optional<String> encoding,
     Optional<String> separator,
     Optional<String> decimal,
-    Optional<Boolean> header) {
+    Optional<Boolean> header,
+    Mapping mapping) {
 
   static final String FILE = "data.yaml";
 
@@ -69,6 +75,7 @@ public record TableOptions(
 
   /** Jackson passes null for keys that the file lacks. */
   public TableOptions {
+    mapping = Objects.requireNonNullElse(mapping, new Mapping(Path.of(FILE), false));
     ignore = all(ignore);
     checkArgument(
         identifier.isEmpty() || together.isEmpty() || together.equals(identifier),
@@ -115,14 +122,23 @@ public record TableOptions(
     Path file = directory.resolve(FILE);
     try (InputStream in =
         Files.exists(file) ? Files.newInputStream(file) : InputStream.nullInputStream()) {
-      Object content = new Yaml(new SafeConstructor(PlainYaml.options())).load(in);
+      Node document = new Yaml(PlainYaml.options()).compose(new UnicodeReader(in));
+      Mapping mapping =
+          document instanceof MappingNode keys
+              ? Mapping.takeFrom(keys, file)
+              : new Mapping(file, false);
+      Object content = document == null ? null : new Values().of(document);
       ObjectNode entries =
           MAPPER.convertValue(content == null ? Map.of() : content, ObjectNode.class);
       if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's file
         entries.retain("together", "identifier", "keep", "ignore");
       }
       label.ifPresent(name -> entries.put("label", name));
-      return MAPPER.readValue(Notation.composed(entries.toString()), TableOptions.class);
+      return MAPPER
+          .readValue(Notation.composed(entries.toString()), TableOptions.class)
+          .with(mapping);
+    } catch (DataFormatException e) {
+      throw e;
     } catch (JsonMappingException e) {
       throw new DataFormatException(e, "%s: %s", file, problem(e));
     } catch (YAMLException e) {
@@ -137,26 +153,58 @@ public record TableOptions(
     }
   }
 
+  /** Builds the values of a document that is already parsed. */
+  private static final class Values extends SafeConstructor {
+    Values() {
+      super(PlainYaml.options());
+    }
+
+    Object of(Node document) {
+      return constructDocument(document);
+    }
+  }
+
+  private TableOptions with(Mapping names) {
+    return new TableOptions(
+        label, predict, ignore, together, identifier, keep, window, stride, gaps, ranges, encoding, separator,
+        decimal, header, names);
+  }
+
+  /** Whether a directory has a mapping. Other tools have files of the same name. */
+  public static boolean hasMapping(Path directory) {
+    try {
+      return !in(directory, Optional.empty()).mapping.isEmpty();
+    } catch (DataFormatException _) {
+      return false;
+    }
+  }
+
   /**
    * The options for new rows in a directory. The model chooses the columns, and each row ends a
    * window.
    *
    * @param trainedOn file or directory whose options say what cells mean, unless the new rows have
-   *     their own
+   *     their own. Its mapping always counts, and theirs adds to it
    * @throws DataFormatException if a file is malformed
    */
   public static TableOptions toPredict(Path directory, int window, Optional<Path> trainedOn) {
     TableOptions own = in(directory, Optional.empty());
-    TableOptions cells =
+    TableOptions trained =
         trainedOn
-            .filter(_ -> !Files.exists(directory.resolve(FILE)))
             .map(path -> Files.isDirectory(path) ? path : path.toAbsolutePath().getParent())
             .map(folder -> in(folder, Optional.empty()))
             .orElse(own);
+    boolean hasFile = Files.exists(directory.resolve(FILE));
+    boolean onlyMaps = !own.mapping.isEmpty() && own.equals(DEFAULTS.with(own.mapping));
+    TableOptions cells = hasFile && !onlyMaps ? own : trained;
+    Mapping mapping =
+        trained.mapping.forNewRows(own.mapping, (hasFile ? own : trained).mapping.file());
     return new TableOptions(
         cells.label,
         cells.predict,
-        List.of(),
+        Stream.concat(trained.ignore.stream(), own.ignore.stream())
+            .filter(mapping::replaces)
+            .toList(),
         window > 1 ? cells.together : own.together,
         Optional.empty(),
         window > 1 ? cells.keep : List.of(),
@@ -167,7 +215,8 @@ public record TableOptions(
         own.encoding,
         own.separator,
         own.decimal,
-        own.header);
+        own.header,
+        mapping);
   }
 
   private static String problem(JsonMappingException wrong) {
@@ -175,10 +224,11 @@ public record TableOptions(
       return wrong.getCause().getMessage();
     }
     String key = wrong.getPath().getFirst().getFieldName();
-    return wrong instanceof UnrecognizedPropertyException
+    return wrong instanceof UnrecognizedPropertyException || key.equals("mapping")
         ? format(
-            "There is no option %s; choose from label, ignore, together, identifier, keep, window, stride,"
-                + " gaps, predict, ranges, encoding, separator, decimal, header.",
+            "There is no option %s; choose from label, ignore, together, identifier, keep, window,"
+                + " stride, gaps, predict, ranges, encoding, separator, decimal, header, columns,"
+                + " words, classes, missing.",
             key)
         : format("%s has a wrong value; write it like 'window: 50' or 'ignore: [id, date]'.", key);
   }

@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
 
 /**
@@ -61,10 +62,19 @@ public record TableSamples(
     int[] rows = IntStream.of(starts).map(start -> start + length - 1).toArray();
     Labels labels = classes.labels(table, rows, areNumbers);
     Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
-    List<Column> values = table.columns().stream().filter(c -> c.role() == Role.VALUES).toList();
+    // No mapping may turn a person into a new one.
+    List<Column> values =
+        table.columns().stream()
+            .filter(c -> c.role() == Role.VALUES && table.isInFile(c))
+            .map(Column::original)
+            .toList();
+    List<String> titles = values.stream().map(Column::title).toList();
     People people =
         new NamedPeople(
-            rows, sample -> content(sample, values), Optional.of(table), table.names(classes));
+            rows,
+            sample -> content(sample, values, titles),
+            Optional.of(table),
+            table.names(classes));
     return new Dataset(shape, this, labels, people).noting(table.notes().list());
   }
 
@@ -110,14 +120,71 @@ public record TableSamples(
   }
 
   /** A sum, so that the order of the columns does not matter. */
-  long content(int sample, List<Column> columns) {
+  private long content(int sample, List<Column> columns, List<String> names) {
     long hash = 0;
-    for (Column column : columns) {
+    for (int c = 0; c < columns.size(); c++) {
       for (int i = 0; i < length; i++) {
-        hash += SplitMix64.seed(column.name().hashCode(), i, column.hash(starts[sample] + i));
+        hash +=
+            SplitMix64.seed(names.get(c).hashCode(), i, columns.get(c).hash(starts[sample] + i));
       }
     }
     return hash;
+  }
+
+  /** What the files call these columns. Those that are declared missing are left out. */
+  public List<String> titles(List<String> names) {
+    return names.stream().map(table::column).filter(table::isInFile).map(Column::title).toList();
+  }
+
+  /**
+   * A hash of each sample that does not depend on how columns are renamed.
+   *
+   * @param titles from {@link #titles}, also of an earlier export
+   * @param isMapped whether mapped words count, or those of the files
+   * @throws DataFormatException if a column is missing
+   */
+  public IntToLongFunction hashes(List<String> titles, boolean isMapped) {
+    List<Column> read =
+        titles.stream().map(table::inFile).map(c -> isMapped ? c : c.original()).toList();
+    return sample -> content(sample, read, titles);
+  }
+
+  public boolean has(String column) {
+    return table.find(column).isPresent();
+  }
+
+  /** Whether a mapping translates words or classes. */
+  public boolean hasMappedWords() {
+    return table.columns().stream().anyMatch(column -> column.original() != column);
+  }
+
+  /** The titles of the columns that the owner ignores. */
+  public List<String> hidden() {
+    return table.options().ignore();
+  }
+
+  /**
+   * A column that a run needs.
+   *
+   * @param all the run's columns
+   * @throws DataFormatException if the table lacks it; the message shows how to map it
+   */
+  Column needed(Feature feature, List<Feature> all) {
+    return table
+        .find(feature.name())
+        .orElseThrow(
+            () ->
+                new DataFormatException(
+                    "%s has no column %s, which the run needs; it has %s.%s",
+                    table.file(),
+                    feature.name(),
+                    DataSpec.listed(features()),
+                    MappingAdvice.forColumns(this, all)));
+  }
+
+  @Override
+  public String adviceOnClasses(DataSpec spec) {
+    return MappingAdvice.forClasses(this, spec);
   }
 
   private List<Column> columns() {
@@ -155,7 +222,8 @@ public record TableSamples(
 
   @Override
   public OptionalLong hash(int sample, List<String> columns) {
-    return OptionalLong.of(content(sample, columns.stream().map(table::column).toList()));
+    List<Column> read = columns.stream().map(table::column).toList();
+    return OptionalLong.of(content(sample, read, read.stream().map(Column::name).toList()));
   }
 
   @Override

@@ -106,7 +106,7 @@ final class TimeSeries {
             .filter(
                 column ->
                     column.hasWords()
-                        && (Role.mayName(column.name())
+                        && (Role.mayName(column.title())
                             || !(column.isNumber() || time.hasOnlyDays())))
             .filter(
                 column -> column.role() == Role.VALUES && column != label.column().orElse(null));

@@ -95,15 +95,21 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
           .filter(note -> !data.notes().contains(note))
           .forEach(notes::add);
     }
-    List<String> unread =
+    TableSamples samples = TableSamples.of(data).orElseThrow();
+    Map<Boolean, List<String>> byPresence =
         wanted.columns().stream()
             .filter(c -> readable(data, c).isEmpty())
             .map(Feature::name)
-            .toList();
+            .collect(Collectors.partitioningBy(name -> samples.table().find(name).isPresent()));
+    notes.addIf(
+        !byPresence.get(false).isEmpty(),
+        "You lack these columns, so training leaves them out for all partners: %s.%s",
+        DataSpec.listed(byPresence.get(false)),
+        MappingAdvice.forColumns(samples, wanted.columns()));
+    List<String> unread = byPresence.get(true);
     notes.addIf(
         !unread.isEmpty(),
-        "Absent or not read here, so counted as missing: %s. If one is a feature, check its title,"
-            + " or write 'keep: [COLUMN]' in %s.",
+        "Not read here, so counted as missing: %s. If one is a feature, write 'keep: [COLUMN]' in %s.",
         DataSpec.listed(unread),
         TableOptions.FILE);
     return notes.list();

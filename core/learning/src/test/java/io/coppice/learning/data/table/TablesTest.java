@@ -81,7 +81,9 @@ class TablesTest {
         .isInstanceOf(DataFormatException.class)
         .hasMessage(file + ":3: There is no class 'perhaps' in this run; its classes are no, yes.");
     assertThatThrownBy(() -> data.fit(spec(List.of("perhaps", "yes"), "c")))
-        .hasMessage(file + " has no column c, which the run needs; it has a, b.");
+        .hasMessage(
+            "%s has no column c, which the run needs; it has a, b. If only the title differs, write 'columns: {a: c}' in %s. If you have no such column, write 'missing: [c]'.",
+            file, directory.resolve("data.yaml"));
     assertThatThrownBy(() -> data.fit(DataSpec.numbered(2)))
         .hasMessageContaining("The run does not name the columns of its tables");
   }
