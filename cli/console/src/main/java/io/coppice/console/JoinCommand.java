@@ -128,7 +128,13 @@ final class JoinCommand extends Subcommand {
     }
     return partner
         .approver(new TerminalApprover(in, out))
-        .listener(event -> out.println(event.text()));
+        .listener(event -> out.println(prominent(event.text())));
+  }
+
+  /** Sets a warning apart from the lines that need no action. */
+  private static String prominent(String text) {
+    String rule = "!".repeat(79);
+    return text.startsWith("Warning:") ? "%n%s%n%s%n%1$s%n".formatted(rule, text) : text;
   }
 
   private void untilStopped(PartnerNode node) throws InterruptedException {

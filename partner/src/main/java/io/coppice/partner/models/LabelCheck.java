@@ -18,6 +18,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.table.MappingAdvice;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.TrainedModel;
 
 /**
  * Finds swapped labels: a model that does well on the test data, and the opposite on a partner's.
@@ -32,6 +36,8 @@ public final class LabelCheck {
   private static final double GOOD_AUC = 0.65;
   private static final double LOW_RECALL = 0.2;
   private static final double GOOD_RECALL = 0.7;
+
+  static final String WARNING = "Warning: Are your labels swapped?";
 
   private LabelCheck() {}
 
@@ -58,12 +64,10 @@ public final class LabelCheck {
     List<String> classes = run.dataSpec().classes();
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
       Dataset fitted = agreed.fitToTrain(data);
-      int count = Math.min(fitted.size(), MOST_SAMPLES);
-      int[] some =
-          IntStream.range(0, count).map(i -> (int) ((long) i * fitted.size() / count)).toArray();
       Metrics own =
-          evaluator.evaluate(model.parameters(), model.mask(), fitted.subset(some)).metrics();
-      return doubt((ClassMetrics) own, common.get(), classes).map(what -> warning(run.id(), what));
+          evaluator.evaluate(model.parameters(), model.mask(), fitted.subset(some(fitted.size()))).metrics();
+      return doubt((ClassMetrics) own, common.get(), classes)
+          .map(what -> warning(run.id(), what) + remedy(TrainedModels.of(log, run, model), data));
     } catch (IllegalArgumentException e) {
       return Optional.of(
           "Your labels were not checked with the model of %s: %s"
@@ -94,8 +98,29 @@ public final class LabelCheck {
         .map(what -> warning(from.getRun(), what));
   }
 
-  private static String warning(String run, String what) {
-    return "Are your labels swapped? The model of %s %s. Only you are told.".formatted(run, what);
+  static String warning(String run, String what) {
+    return "%s The model of %s %s. Only you are told.".formatted(WARNING, run, what);
+  }
+
+  /** Among more than two classes, only the confusion matrix shows which ones are swapped. */
+  private static String remedy(TrainedModel model, Dataset data) {
+    Optional<List<Integer>> pair =
+        model.data().classes().size() == 2
+            ? Optional.of(List.of(0, 1))
+            : new Predictions(model, data.subset(some(data.size()))).swappedLabels();
+    return pair.map(two -> remedy(model.data(), two, data)).orElse("");
+  }
+
+  /** A sentence to append that says how to exchange two classes. */
+  static String remedy(DataSpec run, List<Integer> pair, Dataset data) {
+    List<String> names = pair.stream().map(run.classes()::get).toList();
+    return " Check a few samples of %s and %s. If they are swapped, %s."
+        .formatted(names.getFirst(), names.getLast(), MappingAdvice.toSwap(data, run, names.getFirst(), names.getLast()));
+  }
+
+  private static int[] some(int samples) {
+    int count = Math.min(samples, MOST_SAMPLES);
+    return IntStream.range(0, count).map(i -> (int) ((long) i * samples / count)).toArray();
   }
 
   /** Two classes are judged by their ranking: at a site with sicker patients, one recall is low. */

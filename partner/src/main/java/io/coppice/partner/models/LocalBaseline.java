@@ -167,14 +167,21 @@ public final class LocalBaseline {
   private void choose(RunView view, String series, ModelCard common, LocalDataSource data)
       throws IOException {
     RunDefinition run = view.run();
-    if (run.continuesFrom().isEmpty()) {
-      LabelCheck.doubt(log, view, run, data.newest()).ifPresent(say);
-    }
+    Optional<String> doubt =
+        run.continuesFrom().isEmpty() ? LabelCheck.doubt(log, view, run, data.newest()) : Optional.empty();
+    doubt.ifPresent(say);
+    boolean isWarned = doubt.filter(line -> line.startsWith(LabelCheck.WARNING)).isPresent();
+    Consumer<String> once =
+        line -> {
+          if (!isWarned || !line.startsWith(LabelCheck.WARNING)) {
+            say.accept(line);
+          }
+        };
 
     float[] initial = Personalisation.initial(log, run);
     Dataset train = data.newest();
     Optional<Dataset> test = data.test(run, say);
-    new ModelChoice(new ModelStore(home), series, test.orElse(train), test.isPresent(), say)
+    new ModelChoice(new ModelStore(home), series, test.orElse(train), test.isPresent(), once)
         .offer(common, () -> adapt(run, common.model(), initial, train, test));
   }
 

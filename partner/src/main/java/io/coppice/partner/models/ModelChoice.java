@@ -48,7 +48,7 @@ record ModelChoice(
     Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
     doubt.ifPresent(
         why ->
-            say.accept("Your data neither judge nor adapt " + common.model().run() + ": " + why));
+            say.accept("Skipped testing and adapting " + common.model().run() + " on your data: " + why));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
       common.testOn(own, isUnseen);
@@ -126,9 +126,13 @@ record ModelChoice(
       if (new Predictions(offered, own).labelled().length == 0) {
         return Optional.of("they have no label that it knows.");
       }
-      return new Predictions(judge, own).showSwappedLabels()
-          ? Optional.of("by the model of " + judge.run() + ", two of your labels look swapped.")
-          : Optional.empty();
+      Optional<List<Integer>> pair = new Predictions(judge, own).swappedLabels();
+      pair.ifPresent(
+          two ->
+              say.accept(
+                  LabelCheck.warning(judge.run(), "takes two of your classes for each other")
+                      + LabelCheck.remedy(judge.data(), two, own)));
+      return pair.map(_ -> "two of your classes look swapped.");
     } catch (IllegalArgumentException e) {
       return Optional.of(e.getMessage());
     }

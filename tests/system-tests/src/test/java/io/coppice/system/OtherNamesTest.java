@@ -52,7 +52,7 @@ class OtherNamesTest extends CoalitionStory {
             .toList());
 
     Machine.Command training =
-        operator.start("run", "start", "--run", "stay-1", "--rounds", "3", "--data", "test.csv");
+        operator.start("run", "start", "--run", "stay-1", "--rounds", "8", "--data", "test.csv");
     join.await("'columns: {gender: sex, YOUR_TITLE: crp}'");
     append(north, "columns: {gender: sex}\nmissing: [crp]");
     join.await("has none of the run's classes");
@@ -66,6 +66,12 @@ class OtherNamesTest extends CoalitionStory {
     assertThat(north.run("predict", "--data", "today.csv"))
         .containsPattern("1,ill,")
         .containsPattern("2,well,");
-    assertThat(operator.output() + command("run status")).doesNotContain("gender");
+
+    Files.writeString(north.file("data.yaml"), "columns: {gender: sex}\nmissing: [crp]\nclasses: {0: ill, 1: well}");
+    start("--from last --rounds 1");
+    join.await("!!!\nWarning: Are your labels swapped?");
+    join.await("'classes: {0: well, 1: ill}' in");
+    awaitEnd("stay-2");
+    assertThat(operator.output() + command("run status")).doesNotContain("gender", "swapped");
   }
 }

@@ -127,8 +127,8 @@ public final class Predictions {
     return counts;
   }
 
-  /** Whether two classes are clearly more often taken for each other than recognised. */
-  public boolean showSwappedLabels() {
+  /** The numbers of two classes that are clearly more often taken for each other than recognised. */
+  public Optional<List<Integer>> swappedLabels() {
     int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion();
     double[] sizes = Stream.of(counts).mapToDouble(row -> IntStream.of(row).sum()).toArray();
     for (int a = 0; a < counts.length; a++) {
@@ -136,11 +136,11 @@ public final class Predictions {
         double excess =
             (counts[a][b] - counts[a][a]) / sizes[a] + (counts[b][a] - counts[b][b]) / sizes[b];
         if (excess > CHANCE * Math.sqrt(1 / sizes[a] + 1 / sizes[b])) {
-          return true;
+          return Optional.of(List.of(b, a));
         }
       }
     }
-    return false;
+    return Optional.empty();
   }
 
   /**
