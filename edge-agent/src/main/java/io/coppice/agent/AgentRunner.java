@@ -47,6 +47,10 @@ public final class AgentRunner extends Supervised<EdgeAgent> {
     return current().flatMap(EdgeAgent::slowness);
   }
 
+  Optional<String> waiting() {
+    return current().flatMap(EdgeAgent::waiting);
+  }
+
   /** Whether the agent has ended because its run does not take it; {@link #fault} says why. */
   public boolean isRefused() {
     return phase() == EdgeAgent.Phase.REFUSED;

@@ -196,6 +196,11 @@ public final class AgentService extends RunService {
     return runners.values().stream().flatMap(runner -> runner.slowness().stream()).toList();
   }
 
+  /** A sentence for each run that has waited for this agent, or for other partners. */
+  public List<String> waiting() {
+    return runners.values().stream().flatMap(runner -> runner.waiting().stream()).toList();
+  }
+
   @Override
   public Health health() {
     return new Health(Map.of("runs", phases()), faults());

@@ -34,6 +34,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunFinished;
@@ -44,13 +45,16 @@ import io.coppice.service.Supervised;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
@@ -68,6 +72,9 @@ public final class EdgeAgent extends Supervised.Work {
   private static final Logger LOG = LoggerFactory.getLogger(EdgeAgent.class);
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
   private static final Duration POLL = Duration.ofMillis(200);
+
+  /** Partners that are online join within this time. */
+  private static final Duration TIME_TO_JOIN = Duration.ofSeconds(10);
 
   /** What the agent is doing. */
   public enum Phase {
@@ -91,6 +98,12 @@ public final class EdgeAgent extends Supervised.Work {
   private volatile Phase phase = Phase.WAITING_FOR_RUN;
   private volatile RefusedException refusal;
   private volatile String slowness;
+  private volatile String waiting;
+
+  /** The partners whose agents have joined. */
+  private final Set<String> joinedPartners = new HashSet<>();
+
+  private boolean hasBegun;
   private final TimeLimit limit = new TimeLimit(System::nanoTime);
 
   /** The agent's own data, as the run numbers and scales them. */
@@ -169,6 +182,11 @@ public final class EdgeAgent extends Supervised.Work {
     return Optional.ofNullable(slowness);
   }
 
+  /** Who waits for whom in a private run, in one sentence; empty if nothing holds it up. */
+  Optional<String> waiting() {
+    return Optional.ofNullable(waiting);
+  }
+
   /** Why the run does not take this agent, in one sentence; empty if it does. */
   @Override
   public Optional<String> refusal() {
@@ -229,8 +247,12 @@ public final class EdgeAgent extends Supervised.Work {
       phase = Phase.CATCHING_UP;
       join();
       catchUp();
+      Instant due = Instant.now().plus(TIME_TO_JOIN);
       while (!stopped && !isOver()) {
         poll();
+        if (!hasBegun && waiting == null && run.isPrivate() && Instant.now().isAfter(due)) {
+          waiting = awaited();
+        }
         metrics.lag(follower.lag());
         if (missing) {
           missing = false;
@@ -253,12 +275,31 @@ public final class EdgeAgent extends Supervised.Work {
     }
   }
 
+  /** Null if all partners have joined. */
+  private String awaited() {
+    List<String> late =
+        run.partners().stream()
+            .map(Partner::getName)
+            .filter(name -> !joinedPartners.contains(name))
+            .sorted()
+            .toList();
+    return late.isEmpty()
+        ? null
+        : "Run %s has not begun, because it waits for %s."
+            .formatted(run.id(), Figures.list(late, 12));
+  }
+
   /** Tells the operator, who cannot see this agent's log, why it is missing. */
   private void explain(AbsenceReason reason) {
     RunState state = log.state(run);
     boolean isOwnName = state.refusal(identity.agentId(), identity.publicKey()).isEmpty();
     if (state.isOver() || !isOwnName) {
       return;
+    }
+    if (run.needsAllPartners()) {
+      waiting =
+          "The other partners wait for you: run %s cannot continue until you take part."
+              .formatted(run.id());
     }
     try (TransactionalWriter explaining =
         new TransactionalWriter(log.cluster(), transactionalId(), run.id())) {
@@ -560,6 +601,10 @@ public final class EdgeAgent extends Supervised.Work {
 
     @Override
     public void ledger(LedgerEvent event) {
+      hasBegun |= event instanceof LedgerEvent.Opened;
+      if (run.isPrivate() && event instanceof LedgerEvent.Joined(var joined)) {
+        joinedPartners.addAll(run.partnersOf(List.of(joined.getAgentId())));
+      }
       switch (event) {
         // Avro drops the settings that this version does not know, and that changes the digest.
         case LedgerEvent.Accepted(var accepted)

@@ -572,6 +572,7 @@ public final class PartnerNode implements AutoCloseable {
     Stream.of(agent.faults(), keeper.faults(), agent.slowness())
         .flatMap(List::stream)
         .forEach(line -> now.add(new PartnerEvent.Problem(line)));
+    agent.waiting().forEach(line -> now.add(new PartnerEvent.Notice(line)));
     device
         .memory()
         .open()

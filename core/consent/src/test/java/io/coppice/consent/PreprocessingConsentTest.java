@@ -401,6 +401,10 @@ class PreprocessingConsentTest {
   @Test
   void theOwnerReadsWhichWordsARunLacks() throws IOException {
     samples(partner("a", rows(90, 45)), run(USUAL.replace("clerk, nurse", "Clerk, cook")));
-    assertThat(said).anyMatch(line -> line.contains("count as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
+    assertThat(said)
+        .anyMatch(
+            line ->
+                line.contains(
+                    "count as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
   }
 }

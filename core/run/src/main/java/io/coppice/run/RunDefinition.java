@@ -253,6 +253,11 @@ public record RunDefinition(
     return definition.getPrivacy() != null;
   }
 
+  /** Whether this is a private run in which no round closes without any one of its partners. */
+  public boolean needsAllPartners() {
+    return isPrivate() && definition.getPrivacy().getQuorum() >= partners().size();
+  }
+
   /** Whether noise protects single records: differential privacy. */
   public boolean hasDifferentialPrivacy() {
     return hasDifferentialPrivacy(definition);

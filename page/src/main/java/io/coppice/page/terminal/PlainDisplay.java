@@ -83,7 +83,8 @@ public final class PlainDisplay implements RunDisplay {
     if (System.nanoTime() - printed < patience.toNanos()) {
       return;
     }
-    String status = RunStatus.of(view).toString();
+    RunStatus now = RunStatus.of(view);
+    String status = RunStatus.isHeldUp(view) ? now + ". " + now.next() : now.toString();
     if (!status.equals(printedStatus)) {
       printedStatus = status;
       say("%s", status);

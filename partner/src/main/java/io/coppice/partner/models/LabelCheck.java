@@ -2,7 +2,11 @@ package io.coppice.partner.models;
 
 import static io.coppice.learning.Preconditions.unless;
 
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.table.MappingAdvice;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
@@ -18,10 +22,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import io.coppice.learning.data.DataSpec;
-import io.coppice.learning.data.table.MappingAdvice;
-import io.coppice.learning.export.Predictions;
-import io.coppice.learning.export.TrainedModel;
 
 /**
  * Finds swapped labels: a model that does well on the test data, and the opposite on a partner's.
@@ -65,7 +65,9 @@ public final class LabelCheck {
     try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
       Dataset fitted = agreed.fitToTrain(data);
       Metrics own =
-          evaluator.evaluate(model.parameters(), model.mask(), fitted.subset(some(fitted.size()))).metrics();
+          evaluator
+              .evaluate(model.parameters(), model.mask(), fitted.subset(some(fitted.size())))
+              .metrics();
       return doubt((ClassMetrics) own, common.get(), classes)
           .map(what -> warning(run.id(), what) + remedy(TrainedModels.of(log, run, model), data));
     } catch (IllegalArgumentException e) {
@@ -115,7 +117,10 @@ public final class LabelCheck {
   static String remedy(DataSpec run, List<Integer> pair, Dataset data) {
     List<String> names = pair.stream().map(run.classes()::get).toList();
     return " Check a few samples of %s and %s. If they are swapped, %s."
-        .formatted(names.getFirst(), names.getLast(), MappingAdvice.toSwap(data, run, names.getFirst(), names.getLast()));
+        .formatted(
+            names.getFirst(),
+            names.getLast(),
+            MappingAdvice.toSwap(data, run, names.getFirst(), names.getLast()));
   }
 
   private static int[] some(int samples) {

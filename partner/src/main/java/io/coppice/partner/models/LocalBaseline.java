@@ -168,7 +168,9 @@ public final class LocalBaseline {
       throws IOException {
     RunDefinition run = view.run();
     Optional<String> doubt =
-        run.continuesFrom().isEmpty() ? LabelCheck.doubt(log, view, run, data.newest()) : Optional.empty();
+        run.continuesFrom().isEmpty()
+            ? LabelCheck.doubt(log, view, run, data.newest())
+            : Optional.empty();
     doubt.ifPresent(say);
     boolean isWarned = doubt.filter(line -> line.startsWith(LabelCheck.WARNING)).isPresent();
     Consumer<String> once =

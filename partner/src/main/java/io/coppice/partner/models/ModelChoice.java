@@ -12,6 +12,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -48,7 +49,8 @@ record ModelChoice(
     Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
     doubt.ifPresent(
         why ->
-            say.accept("Skipped testing and adapting " + common.model().run() + " on your data: " + why));
+            say.accept(
+                "Skipped testing and adapting " + common.model().run() + " on your data: " + why));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
       common.testOn(own, isUnseen);

@@ -115,7 +115,9 @@ class ModelChoiceTest {
     offer(tested(model("s1", 130)));
     assertThat(offer(tested(model("s2", 100)))).isEqualTo("s2");
     assertThat(offer(model("s3", 190))).isEqualTo("s2");
-    assertThat(told.getFirst()).startsWith("Warning: Are your labels swapped?").contains("'classes: {a: b, b: a}'");
+    assertThat(told.getFirst())
+        .startsWith("Warning: Are your labels swapped?")
+        .contains("'classes: {a: b, b: a}'");
     assertThat(told.get(1)).contains("look swapped");
   }
 

@@ -54,6 +54,9 @@ class OtherNamesTest extends CoalitionStory {
     Machine.Command training =
         operator.start("run", "start", "--run", "stay-1", "--rounds", "8", "--data", "test.csv");
     join.await("'columns: {gender: sex, YOUR_TITLE: crp}'");
+    join.await("The other partners wait for you: run stay-1-statistics");
+    awaitStatus("stay-1-statistics", "It waits for north;");
+    List.copyOf(joins.values()).getLast().await("has not begun, because it waits for north.");
     append(north, "columns: {gender: sex}\nmissing: [crp]");
     join.await("has none of the run's classes");
     append(north, "classes: {0: well, 1: ill}");
@@ -67,7 +70,9 @@ class OtherNamesTest extends CoalitionStory {
         .containsPattern("1,ill,")
         .containsPattern("2,well,");
 
-    Files.writeString(north.file("data.yaml"), "columns: {gender: sex}\nmissing: [crp]\nclasses: {0: ill, 1: well}");
+    Files.writeString(
+        north.file("data.yaml"),
+        "columns: {gender: sex}\nmissing: [crp]\nclasses: {0: ill, 1: well}");
     start("--from last --rounds 1");
     join.await("!!!\nWarning: Are your labels swapped?");
     join.await("'classes: {0: well, 1: ill}' in");

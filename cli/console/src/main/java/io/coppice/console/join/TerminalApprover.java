@@ -152,6 +152,9 @@ public final class TerminalApprover implements Approver {
       out.printf(
           "Comparing its sums with earlier ones shows what the data of %s add.%n", names(changed));
     }
+    if (!set.differences().isEmpty()) {
+      out.println("Without differential privacy, that may show most of their rows.");
+    }
     set.keys().ifPresent(this::explain);
     if (!set.returning().isEmpty()) {
       out.printf(

@@ -66,7 +66,7 @@ public record StatusText(PrintWriter out) {
    * @param now the current time
    */
   public void print(RunView run, Optional<OpenRound> open, Instant now) {
-    RunStatus status = RunStatus.of(run);
+    RunStatus status = RunStatus.of(run, open);
     out.println("Run %s %s. %s".formatted(run.run().id(), status.doing(), status.next()).strip());
     Assessment.of(run).line().ifPresent(out::println);
     out.println();

@@ -127,7 +127,9 @@ public final class Predictions {
     return counts;
   }
 
-  /** The numbers of two classes that are clearly more often taken for each other than recognised. */
+  /**
+   * The numbers of two classes that are clearly more often taken for each other than recognised.
+   */
   public Optional<List<Integer>> swappedLabels() {
     int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion();
     double[] sizes = Stream.of(counts).mapToDouble(row -> IntStream.of(row).sum()).toArray();

@@ -68,7 +68,7 @@ public final class Absence {
   static String text(AgentAbsent absent) {
     return "does not take part: "
         + switch (absent.getReason()) {
-          case DATA -> "its data do not fit the run; it knows where";
+          case DATA -> "its data do not fit the run; its own terminal shows why";
           case SAMPLES -> "it has too few samples for a private run";
           case NETWORK -> "it cannot compute this network, or has too little memory for it";
           case PRIVACY -> "it takes part only in private runs with partners that it knows";

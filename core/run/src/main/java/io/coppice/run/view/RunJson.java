@@ -76,6 +76,7 @@ public final class RunJson {
     node.put("seal", run.seal());
     run.finished().ifPresent(end -> node.put("finishedAt", end.getFinishedAt().toString()));
     open.ifPresent(round -> node.set("openRound", of(round)));
+    node.put("next", RunStatus.of(run, open).next());
     run.initialPruning()
         .ifPresent(
             progress ->

@@ -1,14 +1,22 @@
 package io.coppice.run.view;
 
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.Figures;
+import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Privacy;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * What a run is doing, who is missing and why, and what comes next. Terminal, {@code --json} and
@@ -41,10 +49,15 @@ public record RunStatus(
   }
 
   public static RunStatus of(RunView run) {
+    return of(run, Optional.empty());
+  }
+
+  /** With the open round, it also names those who have not answered in it. */
+  public static RunStatus of(RunView run, Optional<OpenRound> open) {
     SortedMap<String, String> versions = new TreeMap<>();
     run.versions()
         .forEach((version, agents) -> versions.put(version, Figures.list(agents, NAMED_AT_MOST)));
-    return new RunStatus(doing(run), missing(run), run.slow(), next(run), versions);
+    return new RunStatus(doing(run), missing(run), run.slow(), next(run, open), versions);
   }
 
   private static String doing(RunView run) {
@@ -115,10 +128,16 @@ public record RunStatus(
     return missing;
   }
 
-  private static String next(RunView run) {
+  private static String next(RunView run, Optional<OpenRound> open) {
     return switch (run.standing()) {
       case WAITING -> (start(run) + " " + silence(run)).strip();
       case RUNNING -> {
+        if (isHeldUp(run)) {
+          yield open.map(OpenRound::missing)
+              .filter(late -> !late.isEmpty())
+              .map(late -> wayOn(run, late))
+              .orElse("The round is overdue; 'coppice run status' says for whom it waits.");
+        }
         var left = TimeLeft.seconds(run);
         yield left.isPresent() ? "About " + Figures.clock(left.getAsDouble()) + " left." : "";
       }
@@ -140,11 +159,58 @@ public record RunStatus(
         : "";
   }
 
+  /** Whether a private run cannot continue without somebody who is missing or late. */
+  public static boolean isHeldUp(RunView run) {
+    return switch (run.standing()) {
+      case WAITING -> run.run().isPrivate() && !missing(run).isEmpty();
+      case RUNNING ->
+          (run.isUnblinding() || run.run().needsAllPartners())
+              && run.openRound()
+                  .filter(round -> round.getDeadlineAt().isBefore(Instant.now()))
+                  .isPresent();
+      case DEFINED, STOPPED, VOID, FINISHED -> false;
+    };
+  }
+
+  /** For whom a private run waits, and how the operator continues without them. */
+  private static String wayOn(RunView run, Collection<String> agentsAndKeepers) {
+    Set<String> late = new TreeSet<>();
+    for (String name : agentsAndKeepers) {
+      late.addAll(
+          run.run().keepers().contains(name) ? Set.of(name) : run.run().partnersOf(List.of(name)));
+    }
+    String waits =
+        "It waits for %s; ask them to look at their 'coppice join'. "
+            .formatted(Figures.list(late, NAMED_AT_MOST));
+    if (run.run().partners().size() - late.size() < Settings.LEAST_PARTNERS) {
+      return waits
+          + "Without them, fewer than three partners are left; 'coppice run finish' ends the run.";
+    }
+    RunDefinition own = run.run();
+    Optional<String> model =
+        run.lastClosedRound() >= 0 && own.algorithm().trainsNetwork()
+            ? Optional.of(own.id())
+            : own.continuesFrom().map(EarlierRound::getRun);
+    return waits
+        + "To go on without them, %srun 'coppice run finish %s' and 'coppice invite --withdraw %s'. Then start a new run%s; the other owners must agree to it."
+            .formatted(
+                own.countsRawValues()
+                    ? "end the command that waits for these statistics, and "
+                    : "",
+                own.id(),
+                String.join(" ", late),
+                model.map(id -> " with '--from " + id + "'").orElse(""));
+  }
+
   private static String start(RunView run) {
     Participation participation = run.run().definition().getParticipation();
     Privacy privacy = run.run().definition().getPrivacy();
+    List<String> away = new ArrayList<>(run.missingKeepers());
     if (privacy != null && run.run().partnersOf(run.agents()).size() < privacy.getQuorum()) {
-      return "It needs agents of " + privacy.getQuorum() + " partners.";
+      away.addAll(run.missingAgents());
+    }
+    if (!away.isEmpty()) {
+      return wayOn(run, away);
     }
     boolean maySkip =
         run.missingKeepers().isEmpty() && run.agents().size() >= participation.getQuorum();

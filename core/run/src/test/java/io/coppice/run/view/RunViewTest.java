@@ -74,7 +74,7 @@ class RunViewTest {
         .as("somebody else said that it is absent")
         .containsExactly(entry("a", "has not joined"));
     stayAway(view, run, keys);
-    String reason = "does not take part: its data do not fit the run; it knows where";
+    String reason = "does not take part: its data do not fit the run; its own terminal shows why";
     assertThat(RunStatus.of(view).missing()).containsExactly(entry("a", reason));
     assertThat(RunJson.of(view, Optional.empty()).at("/absent/0").asText())
         .isEqualTo("a " + reason);

@@ -90,7 +90,7 @@ public final class MappingAdvice {
             && (!number.isScaled() || Math.abs(mean - number.mean()) < number.deviation());
       }
       case Feature.Category(String _, List<String> values) ->
-          values.isEmpty()
+          values.equals(List.of("*")) // statistics ask for any words
               ? !column.isNumber()
               : 2 * column.count(new Vocabulary(values)::contains) > column.filled();
     };

@@ -166,8 +166,21 @@ public record TableOptions(
 
   private TableOptions with(Mapping names) {
     return new TableOptions(
-        label, predict, ignore, together, identifier, keep, window, stride, gaps, ranges, encoding, separator,
-        decimal, header, names);
+        label,
+        predict,
+        ignore,
+        together,
+        identifier,
+        keep,
+        window,
+        stride,
+        gaps,
+        ranges,
+        encoding,
+        separator,
+        decimal,
+        header,
+        names);
   }
 
   /** Whether a directory has a mapping. Other tools have files of the same name. */

@@ -195,10 +195,13 @@ class MappingTest {
   @Test
   void theLineThatSwapsClassesIncludesTheirPresentMapping() throws IOException {
     UnaryOperator<String> export = text -> text.replace("ill", "1").replace("well", "0");
-    String advice = MappingAdvice.toSwap(read(export, "classes: {0: ill, 1: well}"), run, "ill", "well");
+    String advice =
+        MappingAdvice.toSwap(read(export, "classes: {0: ill, 1: well}"), run, "ill", "well");
     assertThat(advice).endsWith("instead of their present mapping");
     assertThat(inputs(read(export, advised("classes", advice)).fit(run))).isEqualTo(expected);
-    assertThat(MappingAdvice.toSwap(read(text -> text, "classes: {ill: well, well: ill}"), run, "ill", "well"))
+    assertThat(
+            MappingAdvice.toSwap(
+                read(text -> text, "classes: {ill: well, well: ill}"), run, "ill", "well"))
         .startsWith("remove the mapping");
   }
 
