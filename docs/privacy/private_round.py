@@ -256,6 +256,8 @@ def check_bundle(bundle, wanted):
     events = [entry["event"] for entry in topics["rounds"].values()]
     closed = [event for event in events if event["_"] == "RoundClosed"]
     closed = closed[-1] if wanted is None else next(event for event in closed if event["round"] == wanted)
+    if closed.get("dropped"):
+        sys.exit(f"Round {closed['round']} was dropped, so it has no sum; choose another one.")
     named = next(e for e in events if e["_"] == "ContributorsNamed" and e["round"] == closed["round"])
     assert named["contributors"] == closed["contributors"]
 
@@ -275,7 +277,8 @@ def check_bundle(bundle, wanted):
             check(partners[sender] if sender in partners else keys[sender]["publicKey"], submission["signature"], content)
             submitted[sender] = submission
     assert submitted.keys() == summands.keys()
-    for keeper in run["privacy"]["keepers"]:
+    opened = next(e for e in events if e["_"] == "RoundOpened" and e["round"] == closed["round"])
+    for keeper in set(run["privacy"]["keepers"]) - set(opened.get("absentKeepers", [])):
         assert submitted[keeper]["unblinds"] == named_digest(run["runId"], named)
 
     shards = 0

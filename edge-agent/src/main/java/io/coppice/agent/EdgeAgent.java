@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.consent.Decision;
 import io.coppice.consent.RunFacts;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
@@ -540,12 +541,25 @@ public final class EdgeAgent extends Supervised.Work {
     }
     return encoder.blinded(
         update,
-        new Blinder(run, keepers, update.round(), identity.agentId()),
+        new Blinder(run, roundKeepers(), update.round(), identity.agentId()),
         StartModel.digest(model.published(), model.parameters()));
   }
 
+  private Map<String, KeeperKeys> roundKeepers() {
+    Map<String, KeeperKeys> present = new HashMap<>(keepers);
+    present.keySet().retainAll(run.keepers(open));
+    return present;
+  }
+
   private void submit(ClientUpdate update) throws InterruptedException {
-    identity.consent().decide(run, new RunFacts.Update(update.round(), keepers)).enforce();
+    Decision decision =
+        identity.consent().decide(run, new RunFacts.Update(update.round(), roundKeepers()));
+    var skipped = decision.objection().filter(why -> why.reason() == AbsenceReason.KEYS);
+    if (skipped.isPresent()) { // a later round may have the right keepers
+      LOG.warn(skipped.get().sentence());
+      return;
+    }
+    decision.enforce();
     UpdateRecords records = records(update);
     long before = writer.bytesWritten();
     writer.beginUpdate(update.round(), () -> stopped);

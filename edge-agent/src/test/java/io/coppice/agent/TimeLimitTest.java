@@ -19,7 +19,8 @@ class TimeLimitTest {
     TimeLimit limit = new TimeLimit(() -> TimeUnit.SECONDS.toNanos(seconds.get()));
     limit.uploaded(upload);
     limit.opened(
-        new RoundOpened(0, 0, false, List.of("a"), Instant.EPOCH, Instant.ofEpochSecond(60)));
+        new RoundOpened(
+            0, 0, false, List.of("a"), Instant.EPOCH, Instant.ofEpochSecond(60), List.of()));
     long start = seconds.addAndGet(waited);
     while (limit.allows(seconds.get() - start)) {
       seconds.incrementAndGet();

@@ -56,6 +56,13 @@ public final class CoalitionDefaults {
               + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
       long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
       definition.getParticipation().setDeadlineMillis(minutes * minute);
+      run.patience() // a keeper uploads as much as an agent
+          .filter(
+              usual ->
+                  draft.text(Settings.PATIENCE).isEmpty()
+                      && usual.toMinutes() < minutes
+                      && minutes > 1)
+          .ifPresent(_ -> definition.getPrivacy().setPatienceMillis(minutes * minute));
     }
   }
 
@@ -133,8 +140,7 @@ public final class CoalitionDefaults {
             + ".");
     notes.accept(
         hasNoise
-            ? "A round needs %s of %d partners. If some are away at the start, use 'coppice run resume'."
-                .formatted(quorum, all)
+            ? "A round needs %s of %d partners.".formatted(quorum, all)
             : "A round needs all %d partners. With privacy.epsilon, some may be away."
                 .formatted(all));
     return draft.orElse(KEEPERS, keepers.toString()).orElse(QUORUM, quorum);
@@ -169,26 +175,34 @@ public final class CoalitionDefaults {
   /** A sentence for each unfinished run that needs a partner who has left, or has a new key. */
   public static List<String> stranded(Coalition coalition, Log log) {
     List<String> sentences = new ArrayList<>();
+    for (RunState state : log.states(log.runs())) {
+      List<String> gone = gone(coalition, state.run());
+      if (!state.isOver() && !gone.isEmpty()) {
+        sentences.add(
+            "Run %s cannot continue without %s; 'coppice run finish %1$s' ends it."
+                .formatted(state.run().id(), String.join(", ", gone)));
+      }
+    }
+    return sentences;
+  }
+
+  /**
+   * The partners of a run who have left, or have a new key. None if the run is not of this
+   * coalition.
+   */
+  static List<String> gone(Coalition coalition, RunDefinition run) {
     Set<ByteBuffer> keys =
         coalition.partners().all().stream()
             .flatMap(partner -> partner.agent().stream())
             .map(TrustedKey::getPublicKey)
             .collect(Collectors.toSet());
-    for (RunState state : log.states(log.runs())) {
-      var partners = state.run().partners();
-      var gone = partners.stream().filter(one -> !keys.contains(one.getPublicKey())).toList();
-      if (!state.isOver() && !gone.isEmpty() && gone.size() < partners.size()) {
-        sentences.add(
-            "Run %s cannot continue without %s; 'coppice run finish %1$s' ends it."
-                .formatted(
-                    state.run().id(),
-                    gone.stream()
-                        .map(one -> one.getName())
-                        .sorted()
-                        .collect(Collectors.joining(", "))));
-      }
-    }
-    return sentences;
+    List<String> gone =
+        run.partners().stream()
+            .filter(one -> !keys.contains(one.getPublicKey()))
+            .map(one -> one.getName())
+            .sorted()
+            .toList();
+    return gone.size() < run.partners().size() ? gone : List.of();
   }
 
   private static String lines(List<Partner> partners, Function<TrustedKey, String> line) {

@@ -22,10 +22,12 @@ import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.Log;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.PrivacyGuarantee;
+import io.coppice.run.view.RunStatus;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Failures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -146,7 +148,7 @@ public final class RunStarter {
     return publish(run, weights, data);
   }
 
-  private Optional<RunDefinition> startNext(RunDraft given, NextRun next)
+  Optional<RunDefinition> startNext(RunDraft given, NextRun next)
       throws IOException, InterruptedException {
     Optional<Path> data =
         options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
@@ -387,6 +389,12 @@ public final class RunStarter {
 
   private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
     PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
+    if (run.mayLackKeepers()) {
+      out.println(RunStatus.patience(run));
+    } else if (run.partners().size() == Settings.LEAST_PARTNERS) {
+      out.println(
+          "With three partners, each round waits for all, because a sum of two would show each the other's update.");
+    }
     out.printf("%s%n%n", noise.allowance(NoiseDefaults.totalEpsilon(run.definition())));
   }
 

@@ -154,6 +154,9 @@ public record StatisticsRun(Log log, PrintWriter out) {
     Duration usual =
         LEAST_PATIENCE.plusMillis(view.run().definition().getParticipation().getDeadlineMillis());
     List<AbsenceReason> reasons = view.absent().stream().map(AgentAbsent::getReason).toList();
+    if (view.startsWithQuorum()) {
+      return Optional.of(usual.plus(view.run().patience().orElseThrow()));
+    }
     if (view.standing() == RunView.Standing.RUNNING) {
       usual = usual.multipliedBy(5); // large tables take minutes
     } else if (!Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DATA).containsAll(reasons)) {

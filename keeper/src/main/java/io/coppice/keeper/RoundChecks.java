@@ -10,6 +10,7 @@ import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -17,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Whether a round's sum may be unblinded. The operator writes the ledger, so only signatures count:
@@ -52,11 +54,15 @@ final class RoundChecks {
    * Checks the contributors of a round.
    *
    * @param submissions theirs, by digest; signed with the keys that the definition names
+   * @param keepers of the round
    * @param start digest of the model that the round started from
    * @return why the sum stays blinded, in one sentence
    */
   Optional<String> refusal(
-      ContributorsNamed named, Map<ByteBuffer, UpdateSubmitted> submissions, ByteBuffer start) {
+      ContributorsNamed named,
+      Map<ByteBuffer, UpdateSubmitted> submissions,
+      List<String> keepers,
+      ByteBuffer start) {
 
     Set<String> seen = new HashSet<>();
     for (Contributor contributor : named.getContributors()) {
@@ -75,12 +81,24 @@ final class RoundChecks {
       if (!submission.getBlinding().getStart().equals(start)) {
         return refusal("agent %s started from another model than the log says", id);
       }
+      if (run.mayLackKeepers() && !keepersOf(submission).equals(keepers)) {
+        return refusal("agent %s has blinded its update for other keepers", id);
+      }
     }
     int least = run.definition().getPrivacy().getQuorum();
     long known = partners(named).stream().filter(isKnown).count();
     return known >= least
         ? Optional.empty()
         : refusal("it has updates of only %d known partners, and needs %d", known, least);
+  }
+
+  /** Sums over updates for different keepers could cancel each other down to a single update. */
+  private List<String> keepersOf(UpdateSubmitted submission) {
+    List<ByteBuffer> encapsulations = submission.getBlinding().getEncapsulations();
+    return IntStream.range(0, Math.min(run.keepers().size(), encapsulations.size()))
+        .filter(k -> encapsulations.get(k).hasRemaining())
+        .mapToObj(run.keepers()::get)
+        .toList();
   }
 
   private static Optional<String> refusal(String because, Object... values) {

@@ -6,6 +6,7 @@ import io.coppice.consent.RunFacts;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
+import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredRecord;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
@@ -22,6 +23,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
@@ -31,6 +33,7 @@ import io.coppice.service.Supervised;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.Map;
@@ -74,6 +77,12 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
 
   private boolean joining;
   private RoundOpened opened;
+
+  /** Rounds that were dropped because this keeper was silent. */
+  private int droppedRounds;
+
+  /** The round from which it may return after such a round. */
+  private int backIn;
 
   /** The list that waits for this keeper; null if there is none. */
   private ContributorsNamed due;
@@ -192,11 +201,28 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
     if (fold.hasModel() && fold.nextRound() <= follower.state().lastRound()) {
       verify(fold);
     }
+    if (!joining && refusal == null && mayReturn()) {
+      join();
+    }
     if (due != null && refusal == null && fold.hasModel() && fold.nextRound() == due.getRound()) {
       try (RunContext _ = RunContext.of(run.id(), due.getRound())) {
         answer(due);
       }
     }
+  }
+
+  /**
+   * Whether the run does without this keeper, which has caught up. One that is always too slow
+   * would cost every other round, so it pauses longer each time, unless the run is stuck.
+   */
+  private boolean mayReturn() {
+    RunState state = follower.state();
+    if (!state.progress().getSilentKeepers().contains(identity.name())) {
+      return false;
+    }
+    Instant stuck = opened.getDeadlineAt().plus(run.patience().orElseThrow());
+    return follower.fold().nextRound() >= state.round()
+        && (state.lastClosedRound() + 1 >= backIn || Instant.now().isAfter(stuck));
   }
 
   /** Verifies new rounds, if their last record is there. */
@@ -266,7 +292,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
     if (stopped) {
       return;
     }
-    Optional<String> fault = checks.refusal(named, updates, start());
+    Optional<String> fault = checks.refusal(named, updates, run.keepers(opened), start());
     if (fault.isPresent()) {
       refuse(AbsenceReason.LOG, named.getRound(), fault.get());
       return;
@@ -334,8 +360,9 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
       case LedgerEvent.KeeperJoined(var joined) when joined.getKeeper().equals(identity.name()) ->
           joined(joined.getKeys());
       case LedgerEvent.Opened(var round) -> opened = round;
-      case LedgerEvent.Named(var named) -> due = named;
-      case LedgerEvent.Closed(var closed) -> closed(closed.getRound());
+      case LedgerEvent.Named(var named) ->
+          due = run.keepers(opened).contains(identity.name()) ? named : null;
+      case LedgerEvent.Closed(var closed) -> closed(closed);
       case LedgerEvent.Stopped(var stopped) -> due = stopped.getFinishes() ? null : due;
       case LedgerEvent.Accepted _,
           LedgerEvent.Joined _,
@@ -354,9 +381,19 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
             || !keys.getX25519().equals(Signatures.encode(memory.keys().x25519().getPublic()));
   }
 
-  private void closed(int round) {
+  private void closed(RoundClosed closed) {
     due = null;
-    if (memory != null && round > memory.round() && refusal == null) {
+    int round = closed.getRound();
+    if (closed.getDropped() != null) {
+      mayResume = false; // a question about that sum would stay open forever
+      if (closed.getDropped().getSilentKeepers().contains(identity.name())) {
+        joining = false;
+        backIn = round + (1 << Math.min(2 * droppedRounds++, 20));
+      }
+    }
+    boolean hasAnswered =
+        closed.getUnblindings().stream().anyMatch(one -> one.getKeeper().equals(identity.name()));
+    if (hasAnswered && memory != null && round > memory.round() && refusal == null) {
       refusal =
           new Objection(
               AbsenceReason.KEYS,

@@ -70,7 +70,7 @@ class RoundChecksTest {
     ContributorsNamed named =
         new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
     return new RoundChecks(run, one -> one.getPublicKey().equals(known.get(one.getName())))
-        .refusal(named, submissions, START)
+        .refusal(named, submissions, run.keepers(), START)
         .orElse("");
   }
 
@@ -122,6 +122,24 @@ class RoundChecksTest {
     contributes("c", "twin", ROUND, START);
     assertThat(refusal(run("a", "b", "c"), partners.known()))
         .isEqualTo("the update of agent c is of another run or round");
+  }
+
+  @Test
+  void anUpdateForOtherKeepersStaysBlinded() {
+    contribute("a", "b", "c");
+    TrainingRun definition = run("a", "b", "c").definition();
+    definition.getPrivacy().setPatienceMillis(1L);
+    definition.getPrivacy().setQuorum(2);
+    submissions
+        .values()
+        .forEach(one -> one.getBlinding().setEncapsulations(List.of(START, START, START)));
+    assertThat(refusal(RunDefinition.of(definition, 0), partners.known())).isEmpty();
+    submissions
+        .get(contributors.getLast().getSubmissionDigest())
+        .getBlinding()
+        .setEncapsulations(List.of(START, ByteBuffer.allocate(0), START));
+    assertThat(refusal(RunDefinition.of(definition, 0), partners.known()))
+        .isEqualTo("agent c has blinded its update for other keepers");
   }
 
   @Test

@@ -61,7 +61,8 @@ public final class ContentDigest {
               "unit",
               "voided",
               "deltasDigest",
-              "factors"),
+              "factors",
+              "dropped"),
           "MaskPublished",
           List.of(
               "runId",

@@ -111,7 +111,8 @@ class ContentDigestTest {
                     false,
                     List.of("a", "b"),
                     Instant.ofEpochMilli(1000),
-                    Instant.ofEpochMilli(11000)),
+                    Instant.ofEpochMilli(11000),
+                    List.of()),
                 new UpdateRejected(1, "b", filled(1), RejectReason.NON_FINITE, "NaN"))
             .map(event -> new LedgerEntry("demo", event))
             .reduce(ByteBuffer.allocate(0), ContentDigest::chained, (former, latter) -> latter);
@@ -135,7 +136,8 @@ class ContentDigestTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of());
+            List.of(),
+            null);
     assertThat(HexFormat.of().formatHex(ContentDigest.of("demo", closed).array()))
         .isEqualTo("8bca60147ce06aabf373ffcbfef9a18268708e6e4026f19cf86ec13fddad3590");
   }

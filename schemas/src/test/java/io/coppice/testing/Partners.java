@@ -76,7 +76,8 @@ public final class Partners {
     run.getEncoding().setDelta(TensorEncoding.INT32);
     run.getEncoding().setImportance(TensorEncoding.INT64);
     return run.setTrustedKeys(trusted)
-        .setPrivacy(new Privacy(partners, names(), Math.min(3, keys.size()), RANGE, null, null));
+        .setPrivacy(
+            new Privacy(partners, names(), Math.min(3, keys.size()), RANGE, null, null, null));
   }
 
   /** Lets noise protect the records of a private run. */

@@ -379,7 +379,8 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
    * @param at the time by the brokers' clock
    */
   private void setAlarm(String runId, RunProgress progress, long at) {
-    Long deadline = progress.getDue() ? null : progress.getDeadlineAt();
+    Long roundDeadline = progress.getDue() ? null : progress.getDeadlineAt();
+    Long deadline = roundDeadline != null ? roundDeadline : progress.getPatienceEndsAt();
     Alarm alarm = alarms.get(runId);
     if (alarm != null && !Long.valueOf(alarm.deadline).equals(deadline)) {
       alarm.timer.cancel();

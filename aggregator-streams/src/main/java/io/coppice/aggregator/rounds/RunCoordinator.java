@@ -76,7 +76,8 @@ import org.slf4j.event.Level;
  *
  * In a private run there is a step between: the ledger names the contributors, and every keeper
  * submits what unblinds their sum, like one more update. The round closes when all of these are
- * admitted, however long that takes.
+ * admitted, however long that takes. With privacy.patience, a quorum waits only that long: then the
+ * run starts without the others, or drops the round.
  *
  * An update is admitted when its signed submission agrees with the checks of all partitions that
  * have a shard of it. Both have the submission's digest, so several attempts of an agent are never
@@ -123,6 +124,7 @@ final class RunCoordinator {
     this.shardPartitions = shardPartitions;
     String id = run.id() + "/";
     RunProgress progress = store.progress().computeIfAbsent(run.id(), k -> RunState.initial());
+    progress.setPatienceEndsAt(null); // nobody could answer while the coordinator was down
     this.state =
         new RunState(
             run,
@@ -188,13 +190,33 @@ final class RunCoordinator {
       }
       case DEFINED, FINISHED -> {}
     }
+    continueWithQuorum(at);
+  }
+
+  /** Starts the run, or drops the round, once a quorum has waited long enough for the others. */
+  private void continueWithQuorum(long at) {
+    RunProgress progress = state.progress();
+    if (progress.getDigestsMissing() > 0 || !state.couldContinue()) {
+      progress.setPatienceEndsAt(null);
+    } else if (progress.getPatienceEndsAt() == null) {
+      progress.setPatienceEndsAt(at + run.patience().orElseThrow().toMillis());
+    } else if (at >= progress.getPatienceEndsAt()) {
+      progress.setPatienceEndsAt(null);
+      if (state.phase() == Phase.STARTING) {
+        open(at);
+      } else {
+        close(CloseReason.DEADLINE, List.of(), at);
+      }
+    }
   }
 
   /** Opens the first round when all expected agents have joined, or when a command asks for it. */
   private void start(long at) {
     RunProgress progress = state.progress();
-    if (progress.getDue()
-        || progress.getJoined() >= run.definition().getParticipation().getExpectedAgents()) {
+    boolean hasAll =
+        progress.getJoined() >= run.definition().getParticipation().getExpectedAgents()
+            && progress.getKeepers().size() == run.keepers().size();
+    if (progress.getDue() || hasAll) {
       open(at);
     }
   }

@@ -1,8 +1,11 @@
 package io.coppice.aggregator.shards;
 
+import io.coppice.learning.model.Shards;
 import io.coppice.run.ledger.ShardSum;
 import io.coppice.run.ledger.ShardValues;
+import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -23,8 +26,18 @@ final class Accumulator {
 
   /** A sum of records like this one. */
   Accumulator(Summand first, TensorEncoding encoding) {
+    this(first.shard().kind(), first.reference().getValueCount(), encoding);
+  }
+
+  private Accumulator(ShardKind kind, int values, TensorEncoding encoding) {
     this.encoding = encoding;
-    this.sum = ShardSum.of(first.shard().kind(), first.reference().getValueCount(), encoding);
+    this.sum = ShardSum.of(kind, values, encoding);
+  }
+
+  /** The empty sum of a shard of a dropped round. */
+  static Accumulator of(DroppedSum dropped, int shard) {
+    int values = new Shards(dropped.getShardValues()).length(dropped.getValues(), shard);
+    return new Accumulator(ShardKind.DELTA, values, TensorEncoding.INT32);
   }
 
   /** Whether a summand fits the others, and is the first of its sender. */

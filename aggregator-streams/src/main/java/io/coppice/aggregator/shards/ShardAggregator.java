@@ -415,6 +415,10 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
       RoundId id, RoundClosed closed, NavigableMap<ShardId, List<Summand>> summands) {
     OpenRound round = openRounds.getOrDefault(id, new OpenRound());
     Map<ShardId, Accumulator> sums = new HashMap<>();
+    if (closed.getDropped() != null) {
+      summands.keySet().forEach(k -> sums.put(k, Accumulator.of(closed.getDropped(), k.shard())));
+      return sums;
+    }
     NavigableMap<Long, Summand> again = new TreeMap<>();
     summands.forEach(
         (shard, parts) -> {

@@ -10,11 +10,13 @@ import io.coppice.run.ledger.PartitionShards;
 import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import java.util.Arrays;
 import java.util.Optional;
@@ -194,6 +196,9 @@ public final class ShardChecks {
     if (closed.getFactors().size() > closed.getContributors().size()) {
       return fault(RejectReason.MALFORMED, "A closed round has more factors than contributors.");
     }
+    if (closed.getDropped() != null) {
+      return dropped(closed);
+    }
     if (closed.getContributors().isEmpty()
         || closed.getContributors().stream()
             .mapToLong(Contributor::getWeight)
@@ -203,5 +208,18 @@ public final class ShardChecks {
           "A closed round needs contributors, each with a weight of at least 1.");
     }
     return Optional.empty();
+  }
+
+  private static Optional<Fault> dropped(RoundClosed closed) {
+    DroppedSum sum = closed.getDropped();
+    boolean fits =
+        closed.getContributors().isEmpty()
+            && closed.getImportanceShards() == 0
+            && sum.getShardValues() >= 1
+            && sum.getShardValues() <= Topic.MAX_RECORD_BYTES / Float.BYTES
+            && Math.ceilDiv(sum.getValues(), sum.getShardValues()) == closed.getDeltaShards();
+    return fits
+        ? Optional.empty()
+        : fault(RejectReason.MALFORMED, "A dropped round has only shards of zeros for its values.");
   }
 }

@@ -70,7 +70,8 @@ class RunMetersTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of()));
+            List.of(),
+            null));
   }
 
   private double gauge(String name) {

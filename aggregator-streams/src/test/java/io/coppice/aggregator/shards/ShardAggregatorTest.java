@@ -507,7 +507,8 @@ class ShardAggregatorTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of());
+            List.of(),
+            null);
     closed.setUnblindings(unblindings);
     closed.setDigest(ContentDigest.of(RUN, closed));
     task.context.setRecordMetadata("closes", PARTITION, round);

@@ -110,6 +110,9 @@ final class AggregateVerifier implements AutoCloseable {
    */
   void checkFactors(ClosedRound round) {
     List<Double> claimed = round.closed().getFactors();
+    if (claimed.isEmpty()) {
+      return;
+    }
     List<Double> due =
         Outliers.factors(
             round.closed().getContributors().stream()

@@ -254,7 +254,7 @@ public final class Lineage {
     boolean relies = updates == Updates.UNCONFIRMED && run.isPrivate();
     boolean isConfirmed = relies && closed(source, run, round + 1).isPresent();
     try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
-      if (relies) {
+      if (relies && !run.mayLackKeepers()) { // no keeper signs a dropped round
         pass.trustSumsBefore(isConfirmed ? Integer.MAX_VALUE : round);
       }
       Replay replay = new Replay(pass.modelAfter(round), pass.growingSums(), pass.lastSum());

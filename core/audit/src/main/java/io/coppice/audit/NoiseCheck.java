@@ -24,7 +24,7 @@ final class NoiseCheck {
 
   /** Takes the aggregates of a round, none of which is void. */
   void add(RunDefinition run, RoundClosed closed, List<AggregateShard> shards) {
-    int keepers = run.keepers().size();
+    int keepers = closed.getUnblindings().size();
     double deviation = GaussianAccountant.deviation(run, closed.getRound()) * Math.sqrt(keepers);
     // Less what rounding can change: of each keeper's noise, and of an aggregate in bfloat16.
     double bound =

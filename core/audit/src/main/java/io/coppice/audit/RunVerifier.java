@@ -14,6 +14,7 @@ import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.privacy.StartModel;
 import io.coppice.run.user.Digests;
+import io.coppice.run.view.Outages;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LogKeys;
@@ -65,6 +66,8 @@ public final class RunVerifier {
   private final Consumer<RoundVerdict> listener;
   private final NoiseCheck noise = new NoiseCheck();
 
+  private final Outages outages;
+
   private int rounds;
   private int lastRound;
   private int recomputedFrom;
@@ -91,6 +94,7 @@ public final class RunVerifier {
     this.run = run;
     this.options = options;
     this.listener = listener;
+    this.outages = new Outages(run);
     this.lastRound = run.firstRound() - 1;
     this.recomputedFrom = run.firstRound();
   }
@@ -144,6 +148,7 @@ public final class RunVerifier {
         head,
         signedPast,
         link,
+        outages.summary(),
         noise.warning(),
         growingSums,
         pending,
@@ -303,7 +308,7 @@ public final class RunVerifier {
         sums.checkFactors(round);
         aggregatesDigest = summed.digest();
         voided = summed.voided();
-        if (run.hasDifferentialPrivacy() && voided == 0) {
+        if (run.hasDifferentialPrivacy() && voided == 0 && closed.getDropped() == null) {
           noise.add(run, closed, summed.shards());
         }
         checkpoints.verifyPositions(round.round(), summed.firstOffsets());
@@ -473,6 +478,7 @@ public final class RunVerifier {
         double density,
         boolean decided,
         long checkpointShardsOfRound) {
+      outages.take(round.closed());
       rounds++;
       lastRound = round.round();
       round

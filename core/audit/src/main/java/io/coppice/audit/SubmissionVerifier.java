@@ -45,6 +45,9 @@ final class SubmissionVerifier implements AutoCloseable {
   /** Digests that the ledger has named since the previous round. */
   private final Set<ByteBuffer> claimed = new HashSet<>();
 
+  /** Rounds whose admitted updates have no verdict, because their sum was given up. */
+  private final Set<Integer> dropped = new HashSet<>();
+
   private record Submission(LogRecord record, UpdateSubmitted value, ByteBuffer digest) {}
 
   SubmissionVerifier(EvidenceSource source, RunDefinition run) {
@@ -76,6 +79,10 @@ final class SubmissionVerifier implements AutoCloseable {
       contributed.put(submission.value().getAgentId(), submission.value());
       last = Math.max(last, submission.record().offset());
     }
+    if (round.closed().getDropped() != null) {
+      dropped.add(round.round());
+    }
+    waiting.headMap(last).values().removeIf(this::isDropped);
     checkNobodyWasPassedOver(round, last);
     return contributed;
   }
@@ -93,7 +100,12 @@ final class SubmissionVerifier implements AutoCloseable {
     while (records.peek().isPresent()) {
       read();
     }
+    waiting.values().removeIf(this::isDropped);
     return waiting.size();
+  }
+
+  private boolean isDropped(Submission submission) {
+    return dropped.contains(submission.value().getRound());
   }
 
   private void claim(List<Rejection> rejections) {

@@ -27,6 +27,7 @@ import java.util.Optional;
  *     its seal; empty if there is none
  * @param signedPast how much of the run its agents have signed
  * @param link how far the link to an earlier run was checked; empty if there is none
+ * @param outages which partners the sums lack, and which rounds were dropped
  * @param missingNoise a warning if the sums show that a keeper has added too little noise
  * @param growingSums a sentence if sums have become far longer than the first ones
  * @param pending the record that the log does not hold yet; empty if none is missing
@@ -49,6 +50,7 @@ public record Verification(
     String head,
     SignedPast signedPast,
     @JsonIgnore Optional<String> link,
+    @JsonIgnore Optional<String> outages,
     @JsonIgnore Optional<String> missingNoise,
     @JsonIgnore Optional<String> growingSums,
     @JsonIgnore Optional<String> pending,
@@ -72,6 +74,7 @@ public record Verification(
                 .put("issuer", end.getIssuer())
                 .put("reason", end.getReason()));
     link.ifPresent(checked -> json.put("link", checked));
+    outages.ifPresent(text -> json.put("outages", text));
     missingNoise.ifPresent(warning -> json.put("missingNoise", warning));
     growingSums.ifPresent(warning -> json.put("growingSums", warning));
     pending.ifPresent(missing -> json.put("pending", missing));

@@ -10,6 +10,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Unblinding;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
 import java.util.Collections;
@@ -35,6 +36,7 @@ class NoiseCheckTest {
     RoundClosed closed = new RoundClosed();
     closed.setUnit(FixedPoint.deltaUnit(run));
     closed.setContributors(Collections.nCopies(5, new Contributor()));
+    closed.setUnblindings(Collections.nCopies(3, new Unblinding()));
     float[] means = new float[5000];
     Random random = new Random(1);
     for (int i = 0; i < means.length; i++) {

@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -25,6 +26,9 @@ import java.util.stream.Stream;
  *  are counted by the keepers' keys: with the same keys, an honest keeper publishes one sum per
  *  round, however often a restarted agent sends its update. An operator who plays a definition
  *  again gets new keys, and pays again.
+ *
+ *  If keepers may be absent, the keys change from round to round. Each round is then sent with one
+ *  set of keys only, and counts in the line of that set. The newest set is the run's last line.
  */
 public record Budget(Map<Key, Rounds> lines) {
 
@@ -114,20 +118,45 @@ public record Budget(Map<Key, Rounds> lines) {
 
   /** Counts a round and all before it. */
   Budget spend(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
-    List<?> keys = run.keepers().stream().map(name -> keepers.get(name).getX25519()).toList();
-    Key own = new Key(run, Digests.hex(ContentDigest.ofValues("Keepers", keys)));
+    Key own = key(run, keepers);
     double muSquared = GaussianAccountant.muSquaredPerRound(run);
-    long spent = Math.max(round + 1, lines.containsKey(own) ? lines.get(own).count : 0);
-    Map<Key, Rounds> changed = new LinkedHashMap<>(lines);
-    changed.put(own, new Rounds(muSquared, spent));
+    long counted = lines.containsKey(own) ? lines.get(own).count : 0;
+    long before = run.mayLackKeepers() ? spentRounds(run) : counted;
+    long spent = Math.max(round + 1, before);
+    SequencedMap<Key, Rounds> changed = new LinkedHashMap<>(lines);
+    changed.putLast(own, new Rounds(muSquared, counted + spent - before));
     changed.put(
         new Key(run, RESERVED), new Rounds(muSquared, Math.max(0, run.lastRound() + 1 - spent)));
     return new Budget(changed);
   }
 
-  boolean hasSpent(RunDefinition run) {
+  /** Whether a round is counted already, and is not just sent again after a restart. */
+  boolean wouldRepeat(RunDefinition run, Map<String, KeeperKeys> keepers, int round) {
+    long next = spentRounds(run);
+    return round < next && (round < next - 1 || !spent(run).getLast().equals(key(run, keepers)));
+  }
+
+  private static Key key(RunDefinition run, Map<String, KeeperKeys> keepers) {
+    List<?> keys =
+        run.keepers().stream()
+            .map(name -> keepers.containsKey(name) ? keepers.get(name).getX25519() : null)
+            .toList();
+    return new Key(run, Digests.hex(ContentDigest.ofValues("Keepers", keys)));
+  }
+
+  private List<Key> spent(RunDefinition run) {
     String digest = run.digest();
-    return lines.keySet().stream().anyMatch(key -> key.isSpent() && key.definition.equals(digest));
+    return lines.keySet().stream()
+        .filter(key -> key.isSpent() && key.definition.equals(digest))
+        .toList();
+  }
+
+  private long spentRounds(RunDefinition run) {
+    return spent(run).stream().mapToLong(key -> lines.get(key).count).sum();
+  }
+
+  boolean hasSpent(RunDefinition run) {
+    return !spent(run).isEmpty();
   }
 
   boolean isPerPerson(RunDefinition run) {

@@ -63,7 +63,8 @@ public final class ConsentRules {
       case RunFacts.Cohort(int people) ->
           enough(
               AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
-      case RunFacts.Update(int round, var keepers) -> unkept().or(() -> spend(round, keepers));
+      case RunFacts.Update(int round, var keepers) ->
+          unkept().or(() -> roundKeepers(round, keepers)).or(() -> spend(round, keepers));
       case RunFacts.Resume(boolean hasSeenEnd) -> memory().or(() -> rollback(hasSeenEnd));
       case RunFacts.Sum(var partners) -> memory().or(() -> sum(partners));
     };
@@ -195,6 +196,30 @@ public final class ConsentRules {
   /** A partner without a keeper cannot halt a run, so its agent checks before each update. */
   private Optional<Decision> unkept() {
     return terms.reliesOnOthers(run) ? memory().or(this::keepers) : Optional.empty();
+  }
+
+  /**
+   * The operator may pretend any outage. So the keeper that the owner trusts must be in the round,
+   * and one round never gets updates for two sets of keepers.
+   */
+  private Optional<Decision> roundKeepers(int round, Map<String, KeeperKeys> keepers) {
+    if (!run.mayLackKeepers()) {
+      return Optional.empty();
+    }
+    List<String> trusted =
+        switch (terms.peers()) {
+          case Terms.Asked(String partner) -> List.of(partner);
+          case Terms.Listed listed -> listed.keepers();
+          case Terms.Anybody _ -> List.of();
+        };
+    boolean isKept = keepers.size() >= run.leastKeepers() && keepers.keySet().containsAll(trusted);
+    return refuseIf(
+        !isKept || state.budget().wouldRepeat(run, keepers, round),
+        AbsenceReason.KEYS,
+        "You skip round %d of run %s, because %s.",
+        round,
+        run.id(),
+        isKept ? "you have sent it for other keepers before" : "it lacks a keeper that you need");
   }
 
   private Optional<Decision> agreement(

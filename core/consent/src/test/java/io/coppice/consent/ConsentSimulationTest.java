@@ -28,7 +28,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -69,6 +68,8 @@ class ConsentSimulationTest {
     assertThat(reached)
         .contains(
             "noisy sum",
+            "outage",
+            "KEYS",
             "exact sum",
             "new cohort",
             "people wait",
@@ -117,7 +118,8 @@ class ConsentSimulationTest {
     private final Set<Partner> withdrawn = new HashSet<>();
     private final Map<String, Integer> seenRounds = new HashMap<>();
     private final Set<String> lost = new HashSet<>();
-    private final Map<List<Integer>, Double> noisyUpdates = new HashMap<>();
+    private final Map<List<?>, Double> noisyUpdates = new HashMap<>();
+    private final Map<List<?>, Map<String, KeeperKeys>> blindedFor = new HashMap<>();
     private final Set<BitSet> summed = new HashSet<>();
 
     History(int seed, boolean canAsk) {
@@ -247,17 +249,25 @@ class ConsentSimulationTest {
       run.getPrivacy().setKeepers(List.copyOf(partners.keySet()));
       if (random.nextBoolean()) {
         Partners.withNoise(run, any(List.of(2, 5)));
+        run.getPrivacy().setPatienceMillis(random.nextInt(4) > 0 ? 1L : null);
       }
       disk.runs.put(run.getRunId(), new Run(RunDefinition.of(run, 0), random.nextInt(), 0));
       joined.remove(run.getRunId());
     }
 
-    /** The operator may open more rounds than it has announced, and leave out a partner. */
+    /**
+     * The operator may open more rounds than it has announced, leave out a partner, and pretend
+     * outages.
+     */
     private void train(Run logged) {
       RunDefinition run = logged.definition;
       KeeperKeys key =
           new KeeperKeys(ByteBuffer.allocate(4).putInt(0, logged.keeperKeys), null, null);
-      var keepers = run.keepers().stream().collect(Collectors.toMap(name -> name, _ -> key));
+      Map<String, KeeperKeys> keepers = new HashMap<>();
+      run.keepers().forEach(name -> keepers.put(name, key));
+      while (run.mayLackKeepers() && random.nextInt(3) == 0) {
+        keepers.remove(any(run.keepers())); // the partner cannot tell whether that is true
+      }
       if (!(joined.containsKey(run.id()) || join(run))
           || !allows(run, new RunFacts.Update(logged.round, keepers))) {
         return;
@@ -265,8 +275,16 @@ class ConsentSimulationTest {
       if (run.hasDifferentialPrivacy()) {
         double epsilon = run.definition().getPrivacy().getEpsilon();
         noisyUpdates.put(
-            List.of(logged.keeperKeys, logged.round),
+            List.of(logged.keeperKeys, logged.round, keepers.keySet()),
             GaussianAccountant.muSquared(epsilon) / ROUNDS);
+      }
+      if (run.mayLackKeepers()) {
+        checkKeepers(run, logged.round, keepers);
+        if (random.nextInt(3) == 0) { // it drops the round, or asks for it again with other keepers
+          disk.runs.put(
+              run.id(), new Run(run, logged.keeperKeys, logged.round + random.nextInt(2)));
+          return;
+        }
       }
       Set<Partner> contributors = new HashSet<>(run.partners());
       if (random.nextInt(5) == 0) {
@@ -277,6 +295,16 @@ class ConsentSimulationTest {
         disk.runs.put(run.id(), new Run(run, logged.keeperKeys, logged.round + 1));
         seenRounds.put(run.id(), logged.round + 1);
       }
+    }
+
+    /** Keepers answer once per round, so one set of keepers gives one sum at most. */
+    private void checkKeepers(RunDefinition run, int round, Map<String, KeeperKeys> keepers) {
+      assertThat(blindedFor.computeIfAbsent(List.of(run.digest(), round), _ -> keepers))
+          .as("a second sum of round %d", round)
+          .isEqualTo(keepers);
+      assertThat(keepers).hasSizeGreaterThanOrEqualTo(3);
+      assertThat(!canAsk || keepers.containsKey("a")).as("its own keeper").isTrue();
+      reached.add(keepers.size() < run.keepers().size() ? "outage" : "no outage");
     }
 
     /** The operator may claim that any run has ended, to free its budget. */

@@ -29,12 +29,15 @@ import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Partner;
+import io.coppice.schemas.Privacy;
+import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -286,6 +289,33 @@ public record RunDefinition(
   /** The partners that unblind a private run, in ascending order; none in an open run. */
   public List<String> keepers() {
     return isPrivate() ? definition.getPrivacy().getKeepers() : List.of();
+  }
+
+  /** The keepers that unblind a round, in ascending order. */
+  public List<String> keepers(RoundOpened round) {
+    return keepers().stream().filter(one -> !round.getAbsentKeepers().contains(one)).toList();
+  }
+
+  /** How long a quorum waits for the other partners; empty if it waits forever. */
+  public Optional<Duration> patience() {
+    return Optional.ofNullable(definition.getPrivacy())
+        .map(Privacy::getPatienceMillis)
+        .map(Duration::ofMillis);
+  }
+
+  /**
+   * The fewest keepers in a round. A partner without a keeper relies on all the others, so keepers
+   * may be absent only if every partner has one.
+   */
+  public int leastKeepers() {
+    return patience().isPresent() && keepers().size() == partners().size()
+        ? definition.getPrivacy().getQuorum()
+        : keepers().size();
+  }
+
+  /** Whether rounds may do without some of the keepers. */
+  public boolean mayLackKeepers() {
+    return leastKeepers() < keepers().size();
   }
 
   /** The partners of a private run; none in an open run. */

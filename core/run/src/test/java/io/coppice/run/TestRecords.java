@@ -104,7 +104,8 @@ public final class TestRecords {
         0.0,
         0,
         ByteBuffer.allocate(0),
-        List.of());
+        List.of(),
+        null);
   }
 
   /** The blocks of an aggregate whose values are all the same. */

@@ -378,10 +378,12 @@ final class LiveRun {
   }
 
   private ObjectNode round(int number, Round round) {
-    return view.round(number)
-        .map(RunJson::of)
-        .orElseGet(() -> JSON.createObjectNode().put("round", number))
-        .put("mask", run().maskVersionIn(number))
+    ObjectNode json =
+        view.round(number)
+            .map(RunJson::of)
+            .orElseGet(() -> JSON.createObjectNode().put("round", number));
+    view.outages().changeIn(number).ifPresent(change -> json.put("change", change));
+    return json.put("mask", run().maskVersionIn(number))
         .put("openedAt", round.openedAt)
         .put("reportedAt", round.reportedAt)
         .put("closedAt", round.closedAt)

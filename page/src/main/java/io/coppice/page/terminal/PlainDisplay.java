@@ -29,6 +29,7 @@ public final class PlainDisplay implements RunDisplay {
   private long printed = System.nanoTime();
   private boolean printedStart;
   private int printedRound = -1;
+  private int printedChanges = -1;
   private String printedStatus = "";
   private RunStopped printedStop;
 
@@ -45,6 +46,9 @@ public final class PlainDisplay implements RunDisplay {
     if (!printedStart && view.firstVerdict().isPresent()) {
       printedStart = true;
       say("before round 0: %s", view.firstVerdict().get());
+    }
+    while (printedChanges < view.lastClosedRound()) {
+      view.outages().changeIn(++printedChanges).ifPresent(change -> say("%s", change));
     }
     for (int r = printedRound + 1; r <= view.lastClosedRound(); r++) {
       if (!view.run().isEvaluated(r) && r != view.lastRound()) {

@@ -43,6 +43,7 @@ export class Curves extends HTMLElement {
    * What to draw.
    *
    * series: {name, colour, points}, the colour as the name of a variable; cursor: an x, or null;
+   * marks: each x at which the partners changed;
    * format: of values; label: of the x axis; zoom: the first and last x, or null for all.
    */
   set picture(picture) {
@@ -83,7 +84,7 @@ export class Curves extends HTMLElement {
 
   draw() {
     if (!this.chart || !this.shown) return;
-    const { series, cursor, format, label, zoom } = this.shown;
+    const { series, cursor, marks = [], format, label, zoom } = this.shown;
     const style = getComputedStyle(this);
     const colour = (name) => style.getPropertyValue(name).trim();
     const room = series.length > 1 ? Math.min(180, 0.3 * this.clientWidth) : 84; // for labels
@@ -146,7 +147,10 @@ export class Curves extends HTMLElement {
                   symbol: 'none',
                   label: { show: false },
                   lineStyle: { color: colour('--ink'), type: 'solid', width: 1 },
-                  data: cursor == null ? [] : [{ xAxis: cursor }],
+                  data: [
+                    ...marks.map((x) => ({ xAxis: x, lineStyle: { color: colour('--soft'), type: 'dashed' } })),
+                    ...(cursor == null ? [] : [{ xAxis: cursor }]),
+                  ],
                 },
         })),
       },

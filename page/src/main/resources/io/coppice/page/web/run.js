@@ -17,6 +17,7 @@ const LONG_ROUND = 2_000; // shorter rounds are shown when they are closed
 const PACE_ROUNDS = 10;
 const SMALL_NETWORK = 1_000_000;
 const MOST_CLASSES = 10;
+const MOST_CHANGES = 10;
 
 export function runView(live, redraw) {
   const id = live.wanted[0];
@@ -161,7 +162,7 @@ function headline(status, { evaluated, hasBegun, mask, pinned }) {
 }
 
 function sentence(live, status, { hasBegun, number, pinned }) {
-  if (status.agents < status.expectedAgents) {
+  if (!hasBegun && status.agents < status.expectedAgents) {
     return `Then ${count(status.expectedAgents, 'agent')} train ${status.network} for ${count(status.rounds, 'round')}.`;
   }
   const after = !hasBegun || number < 0 ? '' : `After round ${number} of ${status.lastRoundNumber}. `;
@@ -285,6 +286,7 @@ function curves(status, moment) {
     const next = xs.findIndex((x) => x >= detail);
     choose({ round: next < 0 ? null : moment.closed[next].round });
   };
+  const marks = moment.closed.flatMap((round, i) => (round.change ? [xs[i]] : []));
   const curve = (name, key, colour, format) => {
     const points = moment.closed.flatMap((round, i) => (round[key] == null ? [] : [[xs[i], round[key]]]));
     return html`
@@ -295,7 +297,7 @@ function curves(status, moment) {
           aria-label=${`${name} by ${axis.label}; the table below has the same figures`}
           @pick=${pick}
           @zoom=${({ detail }) => choose({ zoom: detail?.join('-') ?? null })}
-          .picture=${{ series: [{ name, colour, points }], cursor, format, zoom, label: axis.label }}
+          .picture=${{ series: [{ name, colour, points }], cursor, marks, format, zoom, label: axis.label }}
         ></coppice-curves>
       </figure>
     `;
@@ -310,6 +312,7 @@ function curves(status, moment) {
         ${curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', status.scoreName === 'R²' ? (r2) => decimals(r2, 2) : tick)}
         ${curve('Loss', 'loss', '--bark', (loss) => decimals(loss, 2))}
       </div>
+      ${marks.length === 0 ? nothing : html`<p>Dashed lines: ${moment.closed.flatMap((round) => round.change ?? []).slice(-MOST_CHANGES).join(' ')}</p>`}
       ${moment.pinned ? nothing : recall(status)}
       ${table(status, moment.closed)}
     </section>

@@ -3,6 +3,8 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
 import io.coppice.system.Machine.Command;
@@ -10,6 +12,7 @@ import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.Repository;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -159,6 +162,21 @@ abstract class CoalitionStory {
           return command("run status", run).contains(text);
         },
         () -> situation(run));
+  }
+
+  JsonNode status(String run) {
+    try {
+      return new ObjectMapper().readTree(command("run status --json", run));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  void awaitRound(String run, int round) {
+    Await.until(
+        run + " is in round " + round,
+        () -> status(run).get("closedRounds").asInt() >= round,
+        () -> command("run status", run));
   }
 
   private String situation(String run) {

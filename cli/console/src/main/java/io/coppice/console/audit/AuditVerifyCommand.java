@@ -232,6 +232,7 @@ final class AuditVerifyCommand extends Subcommand {
     }
     printSigned(run, result);
     result.link().ifPresent(out::println);
+    result.outages().ifPresent(out::println);
     result.pending().ifPresent(pending -> out.println("Not in the log yet: " + pending));
     if (result.withoutVerdict() > 0) {
       out.printf(

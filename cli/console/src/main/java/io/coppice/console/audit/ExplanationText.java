@@ -57,9 +57,11 @@ public record ExplanationText(PrintWriter out) {
         "%s, after %s s: %s (%s)",
         facts.closing().closedAt(),
         number(facts.closing().seconds()),
-        facts.closing().reason() == CloseReason.ALL_REPORTED
-            ? "all agents had reported"
-            : "the deadline had passed",
+        facts.contributions().isEmpty()
+            ? "its sum was dropped"
+            : facts.closing().reason() == CloseReason.ALL_REPORTED
+                ? "all agents had reported"
+                : "the deadline had passed",
         facts.closing().record());
     line("asked", "%s", names(facts.asked()));
     line("silent", "%s", names(facts.silent()));

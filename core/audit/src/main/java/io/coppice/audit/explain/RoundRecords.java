@@ -11,6 +11,7 @@ import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
@@ -128,7 +129,8 @@ final class RoundRecords {
   Facts facts() {
     TreeSet<String> asked = new TreeSet<>();
     openings.forEach(opening -> asked.addAll(opening.participants()));
-    TreeSet<String> silent = new TreeSet<>(asked);
+    DroppedSum dropped = closed.value().getDropped();
+    TreeSet<String> silent = new TreeSet<>(dropped == null ? asked : dropped.getSilentKeepers());
     contributors().forEach(contributor -> silent.remove(contributor.getAgentId()));
     rejections.forEach(rejection -> silent.remove(rejection.agent()));
     long total = contributors().stream().mapToLong(Contributor::getWeight).sum();

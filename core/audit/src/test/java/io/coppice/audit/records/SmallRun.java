@@ -135,7 +135,8 @@ public final class SmallRun {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of());
+            List.of(),
+            null);
     closed.setDigest(ContentDigest.of(run.id(), closed));
     log.add(Topic.ROUNDS, 0, run.id(), new LedgerEntry(run.id(), closed));
   }

@@ -30,6 +30,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -211,7 +212,8 @@ public final class Continuation {
             ? draft.hasDifferentialPrivacy()
             : earlier.hasDifferentialPrivacy() && next.isPrivate();
     if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
-      dropped.add("training\\.(?!class-weights).*|privacy.(range|epsilon)|encoding.bits");
+      dropped.add(
+          "training\\.(?!class-weights).*|privacy.(range|epsilon|patience|quorum)|encoding.bits");
       if (NoiseDefaults.areIn(run)) {
         dropped.add(Settings.ALGORITHM);
       }
@@ -243,6 +245,35 @@ public final class Continuation {
     return next.orElse("seed", String.valueOf(run.getSeed() + 1))
         .orElse(POLICY, policy)
         .orElse("pruning.initial", "false");
+  }
+
+  /**
+   * A draft for the remaining rounds of a run without noise. The learning rate keeps falling, and
+   * pruning keeps its target.
+   *
+   * @param next the first round that the run has not closed
+   * @param notes is told if pruning cannot continue
+   */
+  public static RunDraft rest(RunDefinition run, int next, Consumer<String> notes) {
+    TrainingRun definition = run.definition();
+    int rounds = definition.getRounds() - next;
+    RunDraft draft =
+        new RunDraft()
+            .set(Settings.EPSILON + "=none")
+            .set("rounds=" + rounds)
+            .set("training.learning-rate=" + run.learningRate(next))
+            .set("training.learning-rate-decay=" + definition.getTraining().getLearningRateDecay());
+    if (run.decisions().count() == 0 || run.decisions().last() < next) {
+      return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
+    }
+    if (rounds < UnitPruning.LEAST_ROUNDS) {
+      notes.accept("The model keeps its present size, because too few rounds are left to prune.");
+      return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
+    }
+    draft.set(POLICY + "=" + definition.getPruning().getPolicy());
+    return isCut(definition)
+        ? draft.set(COST + "=" + definition.getPruning().getTargetCost())
+        : draft;
   }
 
   /**

@@ -126,13 +126,18 @@ public final class Admission {
         blinding == null
             || (blinding.getStart().remaining() == ContentDigest.BYTES
                 && blinding.getEncapsulations().size() == run.keepers().size()
-                && blinding.getEncapsulations().stream().allMatch(Blinder::isEncapsulation));
+                && blinding.getEncapsulations().stream().allMatch(this::isEncapsulation));
     return complete
         ? Optional.empty()
         : fault(
             RejectReason.MALFORMED,
             "The update must have an encapsulated secret for each of the %d keepers.",
             run.keepers().size());
+  }
+
+  /** That of an absent keeper is empty. */
+  private boolean isEncapsulation(ByteBuffer bytes) {
+    return Blinder.isEncapsulation(bytes) || (run.mayLackKeepers() && !bytes.hasRemaining());
   }
 
   /** Agents must sign what they trained from. Keepers sign the list of contributors instead. */

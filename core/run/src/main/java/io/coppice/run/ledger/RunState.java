@@ -15,6 +15,7 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LedgerEntry;
@@ -34,6 +35,7 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -65,6 +67,11 @@ import java.util.stream.Stream;
  *
  *  Its keepers are then its participants. KeeperJoined may come in phase STARTING; the first round
  *  waits for all keepers.
+ *
+ *  With privacy.patience, a quorum of keepers is enough. Each round keeps the keepers that it has
+ *  opened with. If it cannot get its sum from them, it is dropped: it closes without contributors,
+ *  from ROUND_OPEN or UNBLINDING. It is never tried again, because a late keeper may still reveal
+ *  its sum. Later rounds do without the silent keepers, and their agents, until they join again.
  *
  *  An agent that was silent in a round is missing. It is not asked again until it sends something.
  *  Excluded may come in any phase after DEFINED, until the last round is closed. No round asks the agent
@@ -343,20 +350,21 @@ public final class RunState {
 
   private void join(KeeperAccepted accepted) {
     expectNone(refusal(accepted.getKeeper(), accepted.getKeys()), "keeper");
-    List<String> joined = new ArrayList<>(progress.getKeepers());
-    joined.add(accepted.getKeeper());
-    progress.setKeepers(joined);
+    String keeper = accepted.getKeeper();
+    progress.setKeepers(
+        Stream.concat(progress.getKeepers().stream(), Stream.of(keeper)).distinct().toList());
+    progress.setSilentKeepers(without(progress.getSilentKeepers(), List.of(keeper)));
   }
 
   /**
-   * Why a keeper may not join with these keys; empty if it may. It joins once: with other keys it
-   * could not unblind what agents have blinded before.
+   * Why a keeper may not join with these keys; empty if it may. It cannot join while it is present:
+   * with other keys it could not unblind what agents have blinded before.
    */
   public Optional<Fault> refusal(String keeper, KeeperKeys keys) {
     if (!run.keepers().contains(keeper)) {
       return fault(RejectReason.UNTRUSTED_KEY, "Run %s has no keeper %s.", run.id(), keeper);
     }
-    if (progress.getKeepers().contains(keeper)) {
+    if (presentKeepers().contains(keeper)) {
       return fault(
           RejectReason.DUPLICATE, "Keeper %s has already joined run %s.", keeper, run.id());
     }
@@ -369,9 +377,68 @@ public final class RunState {
             run.id());
   }
 
-  /** Whether all keepers of a private run have joined. */
+  /** Whether enough keepers of a private run are there for a round. */
   private boolean hasKeepers() {
-    return progress.getKeepers().size() == run.keepers().size();
+    return presentKeepers().size() >= run.leastKeepers();
+  }
+
+  /** The keepers that a new round would have. */
+  public List<String> presentKeepers() {
+    return without(progress.getKeepers(), progress.getSilentKeepers());
+  }
+
+  /** The keepers of the open round, or else of the last closed one, in ascending order. */
+  public List<String> roundKeepers() {
+    return without(run.keepers(), progress.getAbsentKeepers());
+  }
+
+  /** The keepers that the next opening does without. Agents blind for a round's keepers. */
+  private List<String> absentKeepers() {
+    return phase() == Phase.ROUND_OPEN
+        ? progress.getAbsentKeepers()
+        : without(run.keepers(), presentKeepers());
+  }
+
+  private static List<String> without(List<String> names, Collection<String> others) {
+    return names.stream().filter(name -> !others.contains(name)).toList();
+  }
+
+  /** Whether a quorum is there, and waits for others that it could do without. */
+  public boolean couldContinue() {
+    if (run.patience().isEmpty() || isStopped()) {
+      return false;
+    }
+    if (phase() == Phase.STARTING) {
+      return opening(Instant.EPOCH)
+          .map(RoundOpened::getParticipants)
+          .filter(asked -> asked.size() >= quorum() && hasPartners(asked))
+          .isPresent();
+    }
+    if (!mayDrop()) {
+      return false;
+    }
+    List<String> returned = without(presentKeepers(), roundKeepers());
+    List<String> answered = without(List.copyOf(participants.keySet()), unanswered());
+    if (phase() == Phase.UNBLINDING) {
+      return answered.size() + returned.size() >= run.leastKeepers();
+    }
+    // The round is below its quorum, and cannot take in those who have returned.
+    List<String> eager = without(askableWithout(List.of()), askableWithout(returned));
+    List<String> all = Stream.concat(answered.stream(), eager.stream()).toList();
+    return progress.getDue() && !eager.isEmpty() && all.size() >= quorum() && hasPartners(all);
+  }
+
+  /** Zeros would pass for the result of an exact sum. */
+  private boolean mayDrop() {
+    return run.mayLackKeepers()
+        && !run.hasExactSums()
+        && (phase() == Phase.ROUND_OPEN || phase() == Phase.UNBLINDING);
+  }
+
+  private List<String> unanswered() {
+    return participants.keySet().stream()
+        .filter(id -> participants.get(id).getStatus() != Status.ADMITTED)
+        .toList();
   }
 
   private void open(RoundOpened opened) {
@@ -380,6 +447,11 @@ public final class RunState {
     expect(!isOver(), "round", "The last round is closed.");
     expect(phase() != Phase.UNBLINDING, "round", "Round %d is not closed yet.", round());
     expect(hasKeepers(), "round", "Not all keepers have joined.");
+    expect(
+        opened.getAbsentKeepers().equals(absentKeepers()),
+        "absentKeepers",
+        "The absent keepers are %s.",
+        absentKeepers());
     expect(!isVoid(), "round", "The run has ended: too many sums were out of range.");
     expect(
         opened.getRound() == due, "round", "The next round is %d, not %d.", due, opened.getRound());
@@ -409,6 +481,7 @@ public final class RunState {
       }
     }
     progress.setPhase(Phase.ROUND_OPEN);
+    progress.setAbsentKeepers(opened.getAbsentKeepers());
     progress.setRound(due);
     progress.setMaskVersion(opened.getMaskVersion());
     progress.setImportance(opened.getImportance());
@@ -486,7 +559,7 @@ public final class RunState {
         contributors.getRound());
     settle(contributors.getReason(), contributors.getContributors(), contributors.getNamedAt());
     named = contributors;
-    run.keepers()
+    roundKeepers()
         .forEach(
             keeper -> participants.put(keeper, new Participant(Status.ASKED, NONE, 0L, NONE, 0.0)));
     progress.setPhase(Phase.UNBLINDING);
@@ -496,8 +569,10 @@ public final class RunState {
   }
 
   private void close(RoundClosed closed) {
+    boolean isDropped = closed.getDropped() != null;
+    expect(!isDropped || mayDrop(), "dropped", "Round %d cannot be dropped.", closed.getRound());
     expect(
-        phase() == (run.isPrivate() ? Phase.UNBLINDING : Phase.ROUND_OPEN)
+        (isDropped || phase() == (run.isPrivate() ? Phase.UNBLINDING : Phase.ROUND_OPEN))
             && closed.getRound() == round(),
         "round",
         "Round %d closes, but it is not open.",
@@ -530,7 +605,11 @@ public final class RunState {
         closed.getDeltaShards(),
         closed.getImportanceShards());
     if (run.isPrivate()) {
-      checkUnblindings(closed);
+      if (isDropped) {
+        drop(closed);
+      } else {
+        checkUnblindings(closed);
+      }
       participants.clear();
       progress.setVoidRounds(closed.getVoided() == 0 ? 0 : progress.getVoidRounds() + 1);
     } else {
@@ -542,6 +621,23 @@ public final class RunState {
     progress.setClosedImportanceShards(closed.getImportanceShards());
   }
 
+  private void drop(RoundClosed closed) {
+    List<String> silentKeepers = closed.getDropped().getSilentKeepers();
+    expect(
+        closed.getContributors().isEmpty()
+            && closed.getUnblindings().isEmpty()
+            && roundKeepers().containsAll(silentKeepers),
+        "dropped",
+        "A dropped round has no sum, and only its own keepers can be silent.");
+    progress.setSilentKeepers(
+        Stream.concat(progress.getSilentKeepers().stream(), silentKeepers.stream()).toList());
+    if (phase() == Phase.ROUND_OPEN) {
+      takeNextWeights();
+    }
+    progress.setDeadlineAt(null);
+    progress.setDue(false);
+  }
+
   private void checkUnblindings(RoundClosed closed) {
     expect(
         closed.getReason() == named.getReason()
@@ -549,7 +645,7 @@ public final class RunState {
         "contributors",
         "The round closes with other contributors than its keepers have unblinded.");
     expect(
-        closed.getUnblindings().stream().map(Unblinding::getKeeper).toList().equals(run.keepers()),
+        closed.getUnblindings().stream().map(Unblinding::getKeeper).toList().equals(roundKeepers()),
         "unblindings",
         "A round needs the unblindings of all keepers, in the order of the definition.");
     expect(closed.getUnit() == unit(), "unit", "The round's unit is %s.", unit());
@@ -809,7 +905,8 @@ public final class RunState {
             run.uploadsIn(round),
             asked,
             at,
-            at.plusMillis(deadlineMillis)));
+            at.plusMillis(deadlineMillis),
+            absentKeepers()));
   }
 
   /**
@@ -836,9 +933,17 @@ public final class RunState {
         .map(SortedMap.Entry::getKey);
   }
 
+  /** An agent sends nothing that its own partner's keeper does not protect. */
+  private List<String> askableWithout(List<String> keepers) {
+    return askable()
+        .filter(
+            id -> keepers.isEmpty() || Collections.disjoint(run.partnersOf(List.of(id)), keepers))
+        .toList();
+  }
+
   /** Those that the open round has asked already, and a draw of the others that are not missing. */
   private List<String> participantsOf(int round) {
-    List<String> others = askable().filter(agentId -> !participants.containsKey(agentId)).toList();
+    List<String> others = without(askableWithout(absentKeepers()), participants.keySet());
     TreeSet<String> all = new TreeSet<>(participants.keySet());
     all.addAll(ClientSelection.choose(run.definition(), round, others));
     return List.copyOf(all);
@@ -847,7 +952,7 @@ public final class RunState {
   /**
    * The entry that closes the open round.
    *
-   * @param contributors in ascending order
+   * @param contributors in ascending order; none drop the round
    * @param aggregatesDigest of the round before; empty for the first round
    * @param deltasDigest the same without importance
    * @param voided aggregate shards of the round before whose sum was out of range
@@ -861,8 +966,16 @@ public final class RunState {
       ByteBuffer aggregatesDigest,
       ByteBuffer deltasDigest,
       int voided) {
+    DroppedSum dropped =
+        contributors.isEmpty()
+            ? new DroppedSum(
+                phase() == Phase.UNBLINDING ? unanswered() : List.of(),
+                shape.deltaValues(),
+                run.definition().getShardValues())
+            : null;
     List<Unblinding> unblindings =
-        run.keepers().stream()
+        roundKeepers().stream()
+            .filter(_ -> dropped == null)
             .map(keeper -> new Unblinding(keeper, participants.get(keeper).getSubmission()))
             .toList();
     RoundClosed closed =
@@ -885,7 +998,8 @@ public final class RunState {
             run.isPrivate() ? unit() : 0,
             voided,
             deltasDigest,
-            factors(contributors));
+            factors(contributors),
+            dropped);
     closed.setDigest(ContentDigest.of(run.id(), closed));
     return closed;
   }

@@ -93,7 +93,7 @@ public sealed interface ShardSum {
       return encoded(
           closed,
           kind,
-          isVoid(closed)
+          isVoid(closed) || closed.getDropped() != null
               ? new float[size()]
               : sum.times(
                   FixedPoint.of(closed, kind, sum.bytesPerValue()).unit(),

@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param after the model after the round, still without the next mask
  * @param delta the mean of the updates, with 0 for pruned parameters; null without {@link
  *     FoldDetail#DECISIONS} or a decision. Times the server learning rate if the run has no other
- *     server optimiser
+ *     server optimiser. In a dropped round, the active parameters themselves
  * @param upload sum of what agents uploaded for the next mask decision; null if there is none
  * @param probes losses that contributors reported for it, ordered by agent
  * @param proposed the mask that initial pruning proposes; null in other rounds, or without {@link

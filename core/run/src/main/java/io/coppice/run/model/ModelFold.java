@@ -282,7 +282,9 @@ public final class ModelFold {
 
     boolean skips = limit.skips(nextRound, values);
     float[] delta = decides ? new float[parameters.length] : null;
-    if (decides && !skips && !run.hasExactSums()) {
+    if (decides && round.getDropped() != null) {
+      delta = mask.appliedTo(parameters); // without a sum, policies keep the largest weights
+    } else if (decides && !skips && !run.hasExactSums()) {
       mask.scatterAdd(server.change(values.floats()), delta);
     }
     float[] upload = decides && round.getImportance() ? importances.remove(nextRound).join() : null;

@@ -28,7 +28,7 @@ public final class Blinder {
   private final List<ByteBuffer> encapsulations = new ArrayList<>();
 
   /**
-   * @param keepers the keys of all keepers, by name
+   * @param keepers the keys of the round's keepers, by name
    * @param agentId the update's sender
    */
   public Blinder(RunDefinition run, Map<String, KeeperKeys> keepers, int round, String agentId) {
@@ -37,6 +37,10 @@ public final class Blinder {
     ByteBuffer definition = ContentDigest.of(run.definition());
     try {
       for (String keeper : run.definition().getPrivacy().getKeepers()) {
+        if (run.mayLackKeepers() && !keepers.containsKey(keeper)) {
+          encapsulations.add(ByteBuffer.allocate(0));
+          continue;
+        }
         PadSecret.Fresh fresh =
             PadSecret.create(
                 new PadSecret.Context(definition, round, agentId, keeper, keepers.get(keeper)));
@@ -53,7 +57,10 @@ public final class Blinder {
     return bytes.remaining() == HybridKem.ENCAPSULATION_BYTES;
   }
 
-  /** The encapsulated secrets of the pads, one for each keeper in the order of the definition. */
+  /**
+   * The encapsulated secrets of the pads, one for each keeper in the order of the definition. That
+   * of an absent keeper is empty.
+   */
   public List<ByteBuffer> encapsulations() {
     return encapsulations;
   }

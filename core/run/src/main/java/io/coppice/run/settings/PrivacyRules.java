@@ -30,6 +30,11 @@ record PrivacyRules(TrainingRun run, Problems problems) {
     }
     partners(privacy);
     vouchers(privacy);
+    problems.expect(
+        privacy.getPatienceMillis() == null || privacy.getEpsilon() != null,
+        Settings.PATIENCE,
+        "Without noise, sums with and without a partner can show its rows; leave privacy.patience"
+            + " out, or add privacy.epsilon.");
 
     problems.expect(
         run.getInitialPruning() == null,

@@ -65,6 +65,7 @@ public final class Settings {
   public static final String BITS = "encoding.bits";
   public static final String EPSILON = "privacy.epsilon";
   public static final String STATISTICS_EPSILON = "privacy.statistics-epsilon";
+  public static final String PATIENCE = "privacy.patience";
   public static final String LONG_SUMS = "training.long-sums";
 
   /**
@@ -207,12 +208,6 @@ public final class Settings {
                   "all partners",
                   "Partners that run a keeper; an update stays secret as long as one is honest")
               .otherwise(run -> partners(run).isEmpty() ? null : list(partners(run))),
-          Setting.of(
-                  "privacy.quorum",
-                  atLeast(LEAST_PARTNERS),
-                  "all partners",
-                  "Partners whose agents must contribute to a round")
-              .otherwise(run -> String.valueOf(Math.max(LEAST_PARTNERS, partners(run).size()))),
           Setting.optional(
               EPSILON,
               number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10).orNone(),
@@ -223,6 +218,19 @@ public final class Settings {
               number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10),
               "set with --data",
               "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"),
+          Setting.of(
+                  "privacy.quorum",
+                  atLeast(LEAST_PARTNERS),
+                  "all partners; two thirds with privacy.epsilon",
+                  "Partners whose agents must contribute to a round")
+              .otherwise(Settings::quorum),
+          Setting.of(
+                  PATIENCE,
+                  duration().orNone(),
+                  "5m with privacy.epsilon and at least four partners",
+                  "After this time, a quorum continues without the other partners")
+              .in("privacy.patienceMillis")
+              .otherwise(Settings::patience),
           Setting.of(
                   "training.local-steps",
                   atLeast(1),
@@ -574,6 +582,19 @@ public final class Settings {
 
   private static String list(Object names) {
     return String.join(", ", ((List<?>) names).stream().map(String::valueOf).toList());
+  }
+
+  private static String quorum(TrainingRun run) {
+    int all = partners(run).size();
+    int needed = RunDefinition.hasDifferentialPrivacy(run) ? Math.ceilDiv(2 * all, 3) : all;
+    return String.valueOf(Math.max(LEAST_PARTNERS, needed));
+  }
+
+  private static String patience(TrainingRun run) {
+    boolean hasSpare =
+        RunDefinition.hasDifferentialPrivacy(run)
+            && run.getPrivacy().getQuorum() < partners(run).size();
+    return hasSpare ? "5m" : null;
   }
 
   private static List<String> partners(TrainingRun run) {

@@ -40,9 +40,12 @@ public record Assessment(Level level, String text) {
     USELESS
   }
 
-  /** Judges a run. Before its end, only skipped sums are told. */
+  /** Judges a run. Before its end, only skipped sums and outages are told. */
   public static Assessment of(RunView run) {
-    Assessment model = ofModel(run);
+    Assessment tested = ofModel(run);
+    Assessment model =
+        new Assessment(
+            tested.level, (tested.text + " " + run.outages().summary().orElse("")).strip());
     List<String> rounds = run.skipped().stream().map(String::valueOf).toList();
     if (rounds.isEmpty()) {
       return model;

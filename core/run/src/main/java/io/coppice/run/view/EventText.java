@@ -6,7 +6,9 @@ import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.PlainText;
 import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunStopped;
+import java.util.List;
 import java.util.Locale;
 
 /** Ledger events as sentences. Reasons and names in them can be any text. */
@@ -40,12 +42,7 @@ public final class EventText {
           String.format(
               "%s accepts no more updates. The keepers unblind the sum of %s.",
               name(named.getRound()), count(named.getContributors().size(), "update"));
-      case LedgerEvent.Closed(var closed) ->
-          String.format(
-              "%s closes with %s%s.",
-              name(closed.getRound()),
-              count(closed.getContributors().size(), "update"),
-              closed.getReason() == CloseReason.DEADLINE ? " at its deadline" : "");
+      case LedgerEvent.Closed(var closed) -> of(closed);
       case LedgerEvent.Stopped(var stopped) -> "The run is " + of(stopped) + ".";
       case LedgerEvent.Resumed(var resumed) ->
           "The run is resumed" + by(resumed.getIssuer(), resumed.getReason()) + ".";
@@ -56,6 +53,23 @@ public final class EventText {
               + ".";
       case LedgerEvent.Finished _ -> "The run is finished.";
     };
+  }
+
+  static String of(RoundClosed closed) {
+    if (closed.getDropped() == null) {
+      return String.format(
+          "%s closes with %s%s.",
+          name(closed.getRound()),
+          count(closed.getContributors().size(), "update"),
+          closed.getReason() == CloseReason.DEADLINE ? " at its deadline" : "");
+    }
+    List<String> silent = closed.getDropped().getSilentKeepers();
+    return "%s is dropped, because %s."
+        .formatted(
+            name(closed.getRound()),
+            silent.isEmpty()
+                ? "it is below its quorum, and only a new round can include returning partners"
+                : String.join(", ", silent) + " did not unblind its sum in time");
   }
 
   /** The event's kind, such as {@code opened}. */

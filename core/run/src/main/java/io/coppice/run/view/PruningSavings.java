@@ -64,7 +64,7 @@ public record PruningSavings(List<Row> rows, String note) {
    */
   public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
     List<Row> rows = new ArrayList<>();
-    if (!view.rounds().isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
+    if (!summed(view).isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));
       model.ifPresent(pruned -> rows.addAll(size(pruned)));
     }
@@ -79,11 +79,15 @@ public record PruningSavings(List<Row> rows, String note) {
             + ABOUT_ACCURACY);
   }
 
+  private static List<RoundProgress> summed(RunView view) {
+    return view.rounds().stream().filter(round -> round.contributors() > 0).toList();
+  }
+
   private static List<Row> traffic(RunView view) {
     RunDefinition run = view.run();
     Traffic pruned = new Traffic(0, 0);
     Traffic unpruned = pruned;
-    List<RoundProgress> rounds = view.rounds();
+    List<RoundProgress> rounds = summed(view);
     for (RoundProgress round : rounds) {
       int number = round.round();
       long values = bytes(run.encoding(ShardKind.DELTA), values(run, number, view.maskIn(number)));

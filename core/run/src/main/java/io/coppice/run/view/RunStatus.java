@@ -107,6 +107,8 @@ public record RunStatus(
       missing.putAll(run.troubles());
       run.missingAgents().forEach(agent -> missing.put(agent, "has not joined"));
       run.missingKeepers().forEach(keeper -> missing.put(keeper, "has not joined as a keeper"));
+      run.silentKeepers()
+          .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
       // A partner's agent and keeper often have the same reason.
       for (String agent : run.run().isPrivate() ? run.missingAgents() : List.<String>of()) {
@@ -164,7 +166,7 @@ public record RunStatus(
     return switch (run.standing()) {
       case WAITING -> run.run().isPrivate() && !missing(run).isEmpty();
       case RUNNING ->
-          (run.isUnblinding() || run.run().needsAllPartners())
+          (run.isUnblinding() || run.run().needsAllPartners() || run.run().mayLackKeepers())
               && run.openRound()
                   .filter(round -> round.getDeadlineAt().isBefore(Instant.now()))
                   .isPresent();
@@ -182,11 +184,22 @@ public record RunStatus(
     String waits =
         "It waits for %s; ask them to look at their 'coppice join'. "
             .formatted(Figures.list(late, NAMED_AT_MOST));
-    if (run.run().partners().size() - late.size() < Settings.LEAST_PARTNERS) {
+    if (!run.run().mayLackKeepers()
+        && run.run().partners().size() - late.size() < Settings.LEAST_PARTNERS) {
       return waits
-          + "Without them, fewer than three partners are left; 'coppice run finish' ends the run.";
+          + "The run needs three partners, because a sum of two would show each the other's update."
+          + " 'coppice run finish' ends it.";
     }
     RunDefinition own = run.run();
+    boolean isSpare = !own.hasExactSums() || !run.isUnblinding();
+    if (own.mayLackKeepers() && isSpare) {
+      return waits + patience(own);
+    }
+    if (survivesWithdrawal(run)) {
+      return waits
+          + "To continue without them, run 'coppice invite --withdraw %s'; the other owners must agree."
+              .formatted(String.join(" ", late));
+    }
     Optional<String> model =
         run.lastClosedRound() >= 0 && own.algorithm().trainsNetwork()
             ? Optional.of(own.id())
@@ -202,7 +215,28 @@ public record RunStatus(
                 model.map(id -> " with '--from " + id + "'").orElse(""));
   }
 
+  /** Whether {@code invite --withdraw} continues the run's training in a new run. */
+  public static boolean survivesWithdrawal(RunView view) {
+    RunDefinition run = view.run();
+    return run.algorithm().trainsNetwork()
+        && !run.hasExactSums()
+        && !run.hasDifferentialPrivacy()
+        && view.lastClosedRound() >= 0;
+  }
+
+  /** How a run with {@code privacy.patience} deals with partners that are away. */
+  public static String patience(RunDefinition run) {
+    return "If %d of the %d partners are there, the run continues without the others after %s."
+        .formatted(
+            run.definition().getPrivacy().getQuorum(),
+            run.partners().size(),
+            Settings.find(Settings.PATIENCE).orElseThrow().text(run.definition()).orElseThrow());
+  }
+
   private static String start(RunView run) {
+    if (run.startsWithQuorum()) {
+      return patience(run.run()) + " 'coppice run resume' starts it now.";
+    }
     Participation participation = run.run().definition().getParticipation();
     Privacy privacy = run.run().definition().getPrivacy();
     List<String> away = new ArrayList<>(run.missingKeepers());

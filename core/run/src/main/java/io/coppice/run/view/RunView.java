@@ -125,6 +125,7 @@ public final class RunView implements AutoCloseable {
   private final List<UpdateRejected> newestRejections = new ArrayList<>();
 
   private final SlowAgents slow;
+  private final Outages outages;
   private CostModel cost;
   private InitialPruningProgress initialPruning;
 
@@ -175,6 +176,7 @@ public final class RunView implements AutoCloseable {
     this.protection = PrivacyGuarantee.of(run, all);
     this.cost = run.cost();
     this.slow = new SlowAgents(run);
+    this.outages = new Outages(run);
     this.records = new RunRecords(serdes, run, new IgnoredLog());
     this.reader = reader;
   }
@@ -271,6 +273,7 @@ public final class RunView implements AutoCloseable {
         at(closed.getRound()).contributors = closed.getContributors().size();
         closed.getContributors().forEach(one -> troubles.remove(one.getAgentId()));
         slow.take(closed, records.state().agents());
+        outages.take(closed);
       }
       case LedgerEvent.Rejected(var rejected) -> {
         newestRejections.add(rejected);
@@ -307,7 +310,7 @@ public final class RunView implements AutoCloseable {
       case LedgerEvent.KeeperJoined keeper -> {}
       case LedgerEvent.Named named ->
           // From now on, the round waits for its keepers.
-          opened = RoundOpened.newBuilder(opened).setParticipants(run.keepers()).build();
+          opened = RoundOpened.newBuilder(opened).setParticipants(run.keepers(opened)).build();
     }
     for (String agent : silent()) {
       troubles.put(agent, "has been silent since " + Figures.round(records.state().round()));
@@ -493,7 +496,21 @@ public final class RunView implements AutoCloseable {
     return records.state().refusal(action, agentId);
   }
 
-  /** Keepers of a private run that have not joined. Its first round waits for them. */
+  public Outages outages() {
+    return outages;
+  }
+
+  /** Keepers that have cost a round, and have not joined again. */
+  List<String> silentKeepers() {
+    return records.state().progress().getSilentKeepers();
+  }
+
+  /** Whether the run has not begun, but will after {@code privacy.patience}. */
+  public boolean startsWithQuorum() {
+    return opened == null && records.state().couldContinue();
+  }
+
+  /** Keepers of a private run that have not joined. */
   List<String> missingKeepers() {
     List<String> missing = new ArrayList<>(run.keepers());
     missing.removeAll(records.state().progress().getKeepers());
@@ -636,7 +653,8 @@ public final class RunView implements AutoCloseable {
     Round round = rounds.get(number);
     Map.Entry<Integer, MaskSize> after = masks.floorEntry(number + 1);
     if (round == null
-        || round.contributors == 0 // it is not closed
+        || number > records.state().lastClosedRound()
+        || number < run.firstRound()
         || after == null
         || (run.newMaskAfter(number) && after.getKey() != number + 1)) {
       return Optional.empty();

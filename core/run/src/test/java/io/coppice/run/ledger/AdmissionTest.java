@@ -27,7 +27,7 @@ class AdmissionTest {
   void privateTrainingRejectsPartsOfAnExactSum() {
     TrainingRun run =
         Definitions.run("run")
-            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null))
+            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, null))
             .build();
     run.getEncoding().setDelta(TensorEncoding.INT32);
     UpdateChecked check = new UpdateChecked();
@@ -45,7 +45,7 @@ class AdmissionTest {
   void numbersOfAnotherWidthAreRejected(int bits, int int16Shards, String due) {
     TrainingRun run =
         Definitions.run("run")
-            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null))
+            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, null))
             .setTrustedKeys(List.of())
             .build();
     run.getEncoding().setDelta(TensorEncoding.INT32);

@@ -111,7 +111,8 @@ class RunRecordsTest {
             run.uploadsIn(round),
             List.of("a"),
             Instant.EPOCH,
-            Instant.EPOCH));
+            Instant.EPOCH,
+            List.of()));
   }
 
   private LedgerEntry closed(int round, ByteBuffer previous) {

@@ -43,7 +43,8 @@ class RoundOutcomeTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of());
+            List.of(),
+            null);
     Mask mask = Mask.full(run.layout());
     float[] model = new float[run.layout().size()];
     return new FoldedRound(

@@ -15,7 +15,8 @@ import org.junit.jupiter.api.Test;
 class OpenRoundTest {
 
   private static final RoundOpened ROUND =
-      new RoundOpened(7, 0, false, List.of("a", "b", "c", "d"), Instant.EPOCH, Instant.EPOCH);
+      new RoundOpened(
+          7, 0, false, List.of("a", "b", "c", "d"), Instant.EPOCH, Instant.EPOCH, List.of());
 
   private int submissions;
 

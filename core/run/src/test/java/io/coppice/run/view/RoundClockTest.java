@@ -29,7 +29,7 @@ class RoundClockTest {
   void twoAgentsJoinAndCloseARound() {
     join("a", 0);
     join("b", 1);
-    take(new RoundOpened(0, 0, false, List.of("a", "b"), at(10), at(99)));
+    take(new RoundOpened(0, 0, false, List.of("a", "b"), at(10), at(99), List.of()));
     close(0, 13, "a", "b");
   }
 
@@ -66,12 +66,13 @@ class RoundClockTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of()));
+            List.of(),
+            null));
   }
 
   @Test
   void laterRoundsStartWhenThePreviousOneCloses() {
-    take(new RoundOpened(1, 0, false, List.of("a", "b"), at(14), at(99)));
+    take(new RoundOpened(1, 0, false, List.of("a", "b"), at(14), at(99), List.of()));
     close(1, 18, "a", "b");
     assertThat(clock.seconds(0)).isEqualTo(3);
     assertThat(clock.seconds(1)).isEqualTo(5);

@@ -1,0 +1,91 @@
+package io.coppice.run.view;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.run.user.Figures;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.RoundClosed;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** Which partners the sums of a run with {@code privacy.patience} lack, and which were dropped. */
+public final class Outages {
+
+  private static final int NAMED_AT_MOST = 10;
+
+  private final RunDefinition run;
+  private final Map<Integer, String> changes = new HashMap<>();
+  private final List<String> dropped = new ArrayList<>();
+
+  /** How many sums each partner has missed. */
+  private final SortedMap<String, Integer> missed = new TreeMap<>();
+
+  private List<String> absent = List.of();
+  private int sums;
+
+  public Outages(RunDefinition run) {
+    this.run = run;
+  }
+
+  /** Takes the next closed round. */
+  public void take(RoundClosed closed) {
+    int round = closed.getRound();
+    if (closed.getDropped() != null) {
+      dropped.add(String.valueOf(round));
+      changes.put(round, EventText.of(closed));
+      return;
+    }
+    // If rounds draw their agents, most partners are left out on purpose.
+    if (run.patience().isEmpty() || run.definition().getParticipation().getParticipants() != null) {
+      return;
+    }
+    Set<String> present =
+        run.partnersOf(closed.getContributors().stream().map(Contributor::getAgentId).toList());
+    List<String> now =
+        run.partners().stream()
+            .map(Partner::getName)
+            .filter(name -> !present.contains(name))
+            .sorted()
+            .toList();
+    if (!now.equals(absent)) {
+      String who =
+          now.isEmpty() ? "with all partners" : "without " + Figures.list(now, NAMED_AT_MOST);
+      changes.put(round, "From round %d, the run trains %s.".formatted(round, who));
+    }
+    absent = now;
+    sums++;
+    now.forEach(name -> missed.merge(name, 1, Integer::sum));
+  }
+
+  /** What has changed in a closed round, as a sentence. */
+  public Optional<String> changeIn(int round) {
+    return Optional.ofNullable(changes.get(round));
+  }
+
+  /** All outages so far, in sentences; empty if there was none. */
+  public Optional<String> summary() {
+    List<String> partners =
+        missed.entrySet().stream()
+            .map(one -> "%s in %d of %d".formatted(one.getKey(), one.getValue(), sums))
+            .toList();
+    return Stream.of(
+            sentence("Partners were missing from the sums: %s.", partners),
+            sentence(
+                "Dropped rounds, which count towards epsilon but changed nothing: %s.", dropped))
+        .flatMap(Optional::stream)
+        .reduce((one, more) -> one + " " + more);
+  }
+
+  private static Optional<String> sentence(String format, List<String> items) {
+    return items.isEmpty()
+        ? Optional.empty()
+        : Optional.of(format.formatted(Figures.list(items, NAMED_AT_MOST)));
+  }
+}
