@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
@@ -56,6 +57,17 @@ final class NextRun {
    * @param id of the new run; if that exists, the same round is chosen again
    */
   NextRun(Log log, String from, Optional<String> id) throws InterruptedException {
+    this(log, from, id, RunView::bestTrainedRound);
+  }
+
+  /** Continues from a run's last closed round, even if an earlier one was better. */
+  static NextRun afterLastRound(Log log, RunDefinition run) throws InterruptedException {
+    return new NextRun(log, run.id(), Optional.empty(), view -> view.round(view.lastClosedRound()));
+  }
+
+  private NextRun(
+      Log log, String from, Optional<String> id, Function<RunView, Optional<RoundProgress>> choice)
+      throws InterruptedException {
     all = new ArrayList<>();
     for (RunView one : RunView.of(log, log.runs())) {
       all.add(one.settled(log));
@@ -81,7 +93,7 @@ final class NextRun {
     round =
         taken
             .flatMap(same -> view.round(same.getRound()))
-            .or(view::bestTrainedRound)
+            .or(() -> choice.apply(view))
             .or(view::newestClosedRound)
             .orElseThrow(
                 () -> UserError.failed("Run %s has no model: try --from last.", earlier.id()));

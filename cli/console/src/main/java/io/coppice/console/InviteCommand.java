@@ -2,14 +2,17 @@ package io.coppice.console;
 
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.CoalitionDefaults;
+import io.coppice.host.Withdrawal;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
+import io.coppice.run.log.Log;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine;
@@ -43,11 +46,7 @@ final class InviteCommand extends Subcommand {
     }
     Coalition coalition = Coalition.in(directory);
     if (withdraw) {
-      for (String name : names) {
-        coalition.partners().withdraw(name);
-        out.printf("%s is no longer invited.%n", name);
-      }
-      tellStranded(coalition);
+      withdraw(coalition);
       return;
     }
     for (String name : names) {
@@ -64,7 +63,8 @@ final class InviteCommand extends Subcommand {
       write(coalition);
     }
     if (again) {
-      tellStranded(coalition);
+      openLog()
+          .ifPresent(log -> CoalitionDefaults.stranded(coalition, log).forEach(notes()::println));
     }
   }
 
@@ -81,17 +81,44 @@ final class InviteCommand extends Subcommand {
         file(names.getFirst()));
   }
 
-  private void tellStranded(Coalition coalition) throws InterruptedException {
-    PrintWriter notes = print ? err : out;
-    try {
-      ClusterOptions cluster =
-          CommandLine.populateCommand(
-              new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
-      CoalitionDefaults.stranded(coalition, cluster.open()).forEach(notes::println);
-    } catch (UserError e) {
-      notes.println(
-          "The log does not answer; 'coppice run start' will name runs that cannot continue.");
+  /** It may be repeated, if the runs could not continue the first time. */
+  private void withdraw(Coalition coalition) throws IOException, InterruptedException {
+    List<String> unknown = new ArrayList<>();
+    for (String name : names) {
+      if (coalition.partners().find(name).isEmpty()) {
+        unknown.add(name);
+      } else {
+        coalition.partners().withdraw(name);
+        out.printf("%s is no longer invited.%n", name);
+      }
     }
+    Optional<Log> log = openLog();
+    boolean hasContinued =
+        log.isPresent() && new Withdrawal(coalition, cluster(), out).continueRuns(log.get(), names);
+    log.ifPresent(open -> CoalitionDefaults.stranded(coalition, open).forEach(out::println));
+    if (!unknown.isEmpty() && !hasContinued) {
+      throw UserError.badInput("Nobody has invited " + unknown.getFirst() + ".");
+    }
+  }
+
+  private ClusterOptions cluster() {
+    return CommandLine.populateCommand(
+        new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
+  }
+
+  private Optional<Log> openLog() throws InterruptedException {
+    try {
+      return Optional.of(cluster().open());
+    } catch (UserError e) {
+      notes()
+          .println(
+              "The log does not answer; 'coppice run start' will name runs that cannot continue.");
+      return Optional.empty();
+    }
+  }
+
+  private PrintWriter notes() {
+    return print ? err : out;
   }
 
   private static Path file(String name) {

@@ -22,23 +22,29 @@ class WayOnTest extends CoalitionStory {
         "east",
         "south",
         "west");
-    start("--run first --rounds 1000 --model logistic --set agents.deadline=2s --data " + PATIENTS);
+    start(
+        "--run first --rounds 40 --set pruning.reconfigure-every=2 --set agents.deadline=2s --data "
+            + PATIENTS);
     List<Machine.Command> remaining = new ArrayList<>(joins.values());
     remaining.getLast().await("first uses your data");
-    awaitStatus("first", "a round  ");
+    awaitRound("first", 1);
     remaining.removeLast().kill();
 
     awaitStatus("first", "It waits for west;");
-    assertThat(command("run status first"))
-        .contains(
-            "'coppice run finish first'", "'coppice invite --withdraw west'", "'--from first'");
-    command("run finish first");
-    operator.run("invite", "--withdraw", "west");
-    start("--run second --rounds 1 --from first");
+    assertThat(command("run status first")).contains("'coppice invite --withdraw west'");
+    int closed = status("first").get("closedRounds").asInt();
+    assertThat(operator.run("invite", "--withdraw", "west"))
+        .contains("Continues from run first, after round " + (closed - 1) + ".")
+        .contains("may show the rows of west");
+    assertThat(status("first-2").get("rounds").asInt()).isEqualTo(40 - closed);
     for (Machine.Command join : remaining) {
-      join.await("The other partners wait for you: run second");
+      join.await("that may show most of their rows");
+      join.await("The other partners wait for you: run first-2");
       join.answer("yes");
     }
-    awaitEnd("second");
+    awaitEnd("first-2");
+    assertThat(command("audit verify first-2")).containsPattern("The link to round .* is verified");
+    assertThat(status("first-2").get("density").asDouble()).isLessThan(0.5);
+    assertThat(operator.start("invite", "--withdraw", "west").exitCode()).isNotZero();
   }
 }

@@ -1,0 +1,136 @@
+package io.coppice.host;
+
+import io.coppice.relay.Coalition;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.draft.Continuation;
+import io.coppice.run.log.Log;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Shell;
+import io.coppice.run.user.UserError;
+import io.coppice.run.view.OpenRound;
+import io.coppice.run.view.RunStatus;
+import io.coppice.run.view.RunView;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.service.ClusterOptions;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Continues the trainings without noise that withdrawn partners have left. Each gets a new run with
+ * its remaining rounds, which the other owners must agree to.
+ */
+/*
+ * Two sums from the same weights, one with a partner and one without, show that partner's update.
+ * So the new run starts after the last closed round, and only if nobody can unblind the next one.
+ */
+public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWriter out) {
+
+  private static final String REASON = "a partner was withdrawn";
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+  /**
+   * Finishes these runs, and defines their successors. After a failure, call it again.
+   *
+   * @param leavers are withdrawn already
+   * @return whether there was such a run
+   * @throws UserError if a run cannot continue yet
+   */
+  public boolean continueRuns(Log log, List<String> leavers)
+      throws IOException, InterruptedException {
+    List<RunDefinition> all = log.runs();
+    if (CoalitionDefaults.joined(coalition).size() < Settings.LEAST_PARTNERS) {
+      return false;
+    }
+    List<RunDefinition> left =
+        all.stream()
+            .filter(run -> !Collections.disjoint(CoalitionDefaults.gone(coalition, run), leavers))
+            .toList();
+    boolean hasFound = false;
+    for (RunView view : RunView.of(log, left)) {
+      RunDefinition run = view.run();
+      boolean isInterrupted =
+          view.earlyEnd().filter(end -> end.getReason().equals(REASON)).isPresent()
+              && all.stream().noneMatch(other -> other.lineage(all).indexOf(run.id()) > 0);
+      List<String> gone = CoalitionDefaults.gone(coalition, run);
+      if ((view.finished().isEmpty() || isInterrupted) && RunStatus.survivesWithdrawal(view)) {
+        hasFound = true;
+        try (RunView live = new RunView(log, run)) {
+          finish(log, live.readHistory(), gone);
+          if (live.lastClosedRound() < run.lastRound()) {
+            defineNext(log, live, gone);
+          }
+        }
+      }
+    }
+    return hasFound;
+  }
+
+  private static void finish(Log log, RunView view, List<String> gone) throws InterruptedException {
+    RunControl control = new RunControl(log, view, TIMEOUT);
+    if (view.refusal(RunAction.STOP, "").isEmpty()) {
+      control.issue(RunAction.STOP, "", REASON);
+    }
+    await(view, () -> !view.isUnblinding() || staysBlinded(log, view, gone));
+    if (view.refusal(RunAction.FINISH, "").isEmpty()) {
+      control.issue(RunAction.FINISH, "", REASON);
+    }
+    await(
+        view, () -> view.finished().isPresent() && view.round(view.lastClosedRound()).isPresent());
+  }
+
+  /** Whether the open round lacks a keeper that is gone, or that has refused. */
+  private static boolean staysBlinded(Log log, RunView view, List<String> gone) {
+    return OpenRound.read(log, view).stream()
+        .flatMap(round -> round.missing().stream())
+        .anyMatch(
+            keeper ->
+                gone.contains(keeper)
+                    || view.absent().stream().anyMatch(one -> one.getAgentId().equals(keeper)));
+  }
+
+  private static void await(RunView view, BooleanSupplier condition) {
+    for (Instant end = Instant.now().plus(TIMEOUT); !condition.getAsBoolean(); ) {
+      if (Instant.now().isAfter(end)) {
+        throw UserError.failed(
+            "Run %s has not completed its last round yet: see 'coppice run status %1$s', and repeat this command.",
+            view.run().id());
+      }
+      view.poll(Duration.ofSeconds(1));
+    }
+  }
+
+  private void defineNext(Log log, RunView view, List<String> gone)
+      throws IOException, InterruptedException {
+    RunDefinition run = view.run();
+    int next = view.lastClosedRound() + 1;
+    List<String> answered =
+        log.submissions(run, view.newestRound().orElseThrow().getOpenedAt().toEpochMilli()).stream()
+            .filter(submission -> submission.getRound() == next)
+            .map(submission -> submission.getAgentId())
+            .toList();
+    if (answered.containsAll(run.keepers())) {
+      throw UserError.failed(
+          "Run %s cannot continue: round %d was unblinded after its end, and repeating it could show the rows of %s.",
+          run.id(), next, String.join(", ", gone));
+    }
+    out.printf("Run %s is finished after round %d.%n", run.id(), next - 1);
+    var options =
+        new RunStarter.Options(
+            Optional.empty(), Optional.of(run.id()), Optional.empty(), false, false, List.of());
+    RunDefinition defined =
+        new RunStarter(cluster, Sizing.DEFAULT, Optional.of(coalition), options, out)
+            .startNext(Continuation.rest(run, next, out::println), NextRun.afterLastRound(log, run))
+            .orElseThrow();
+    out.printf(
+        "The other owners are asked first, because comparing the sums of both runs may show the rows of %s.%n"
+            + "%nTo watch it:%n  %s run watch %s%n",
+        String.join(", ", gone), Shell.coppice(), defined.id());
+  }
+}
