@@ -302,7 +302,10 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
 
   private void onClose(LedgerEntry entry, Record<byte[], byte[]> message)
       throws UnusableRecordException {
-    if (LedgerEvent.of(entry) instanceof LedgerEvent.Finished) {
+    if (LedgerEvent.of(entry) instanceof LedgerEvent.Finished(var end)) {
+      if (!ContentDigest.of(entry.getRunId(), end).equals(end.getDigest())) {
+        throw unusable(RejectReason.DIGEST_MISMATCH, "The digest does not match the content.");
+      }
       finish(entry.getRunId());
       return;
     }
