@@ -1,5 +1,8 @@
 package io.coppice.run.draft;
 
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
@@ -8,6 +11,7 @@ import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.math.BigDecimal;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -43,7 +47,23 @@ public final class Recipe {
         found.add(setting.key() + " " + value.get());
       }
     }
+    found.addAll(fineRamps(run.dataSpec()));
     return found;
+  }
+
+  /** Each ramp gets weights of its own, so finer ones split a sum into smaller groups of people. */
+  private static List<String> fineRamps(DataSpec spec) {
+    int[] ramps =
+        spec.columns().stream()
+            .flatMap(
+                column -> column instanceof Feature.Number n ? n.ramps().stream() : Stream.of())
+            .mapToInt(encoding -> encoding.means().size())
+            .toArray();
+    int most = Arrays.stream(ramps).max().orElse(0);
+    // Frequent values get knots of their own, so the defaults may exceed their limit a little.
+    return most > 0 && most > 2 * PiecewiseLinearEncoding.mostRamps(Long.MAX_VALUE, ramps.length)
+        ? List.of("data.columns with " + most + " ramps")
+        : List.of();
   }
 
   /** The defaults that replace those of {@link Settings}. A setting may have several. */

@@ -32,6 +32,9 @@ public final class TrainingDefaults {
 
   private static final double LARGEST_DECAY = 0.03;
 
+  /** Pixels on each side. */
+  private static final int SMALL_IMAGE = 32;
+
   private TrainingDefaults() {}
 
   /**
@@ -119,6 +122,9 @@ public final class TrainingDefaults {
     List<Integer> input = run.definition().getArchitecture().getInputShape();
     boolean areImages = input.get(1) > 1;
     boolean areRows = !run.dataSpec().columns().isEmpty() && input.get(2) == 1;
+    // The operator chooses the size of photos, and could avoid convolutions by a very flat one.
+    boolean isStrip =
+        areImages && value.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
     boolean isChosen =
         switch (key) {
           case "rounds" -> value.matches("30|50");
@@ -126,10 +132,11 @@ public final class TrainingDefaults {
           case "training.local-steps" -> isWithin(value, 20, areRows ? 100 : 50);
           case DECAY -> isWithin(value, 0, areRows ? LARGEST_DECAY : 0);
           case NETWORK ->
-              value.equals(
-                  areRows
-                      ? "tabular"
-                      : fitsLenet(input.get(0), input.get(1), input.get(2)) ? "lenet5" : "mlp");
+              !isStrip
+                  && value.equals(
+                      areRows
+                          ? "tabular"
+                          : fitsLenet(input.get(0), input.get(1), input.get(2)) ? "lenet5" : "mlp");
           default -> isFallback;
         };
     return isChosen || (isFallback && areImages); // large sets of images keep the fallbacks

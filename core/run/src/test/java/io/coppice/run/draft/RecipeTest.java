@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
+import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -81,5 +82,22 @@ class RecipeTest {
     assertNoDeviation(given().set("model.input=[3,32,32]"));
     assertThat(Recipe.deviations(define(given().set("model.network=mlp"))))
         .containsExactly("model.network mlp");
+  }
+
+  @Test
+  void theOperatorCannotWidenTheFirstLayerThroughTheData() {
+    RunDraft linear = given().set("model.network=mlp");
+    assertNoDeviation(linear.set("model.input=[1,8,8]"));
+    assertThat(
+            Recipe.deviations(
+                define(given().set("model.network=mlp").set("model.input=[3,8,512]"))))
+        .containsExactly("model.network mlp");
+
+    String column =
+        "data.columns=[{name: age, kind: number, ramps: {knots: %s, means: %s, deviation: 9}}]"
+            .formatted(
+                IntStream.rangeClosed(0, 100).boxed().toList(), Collections.nCopies(100, 0.5));
+    assertThat(Recipe.deviations(define(given().set("data.classes=[a, b]").set(column))))
+        .contains("data.columns with 100 ramps");
   }
 }
