@@ -15,13 +15,27 @@ import io.coppice.run.log.Log;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Lets the run's algorithm compute on data that Coppice has read. */
-record BuiltInWorkload(PartnerData source) implements Workload {
+final class BuiltInWorkload implements Workload {
   private static final Logger LOG = LoggerFactory.getLogger(BuiltInWorkload.class);
+
+  private final PartnerData source;
+
+  /**
+   * New people spare one run without noise a question, and are no longer new once it has chosen its
+   * samples. Without this lock, they would spare all runs that start at the same time.
+   */
+  private final Lock continuing = new ReentrantLock();
+
+  BuiltInWorkload(PartnerData source) {
+    this.source = source;
+  }
 
   @Override
   public void checkNetwork(RunDefinition run) {
@@ -37,7 +51,15 @@ record BuiltInWorkload(PartnerData source) implements Workload {
   @Override
   public Prepared prepare(Log log, RunDefinition run, AgentIdentity agent, Device device)
       throws InterruptedException {
-    return new Fitted(run, agent.agentId(), fittingData(log, run, agent), device);
+    if (!run.isPrivate() || run.hasDifferentialPrivacy() || run.continuesFrom().isEmpty()) {
+      return new Fitted(run, agent.agentId(), fittingData(log, run, agent), device);
+    }
+    continuing.lockInterruptibly();
+    try {
+      return new Fitted(run, agent.agentId(), fittingData(log, run, agent), device);
+    } finally {
+      continuing.unlock();
+    }
   }
 
   private AgentData fittingData(Log log, RunDefinition run, AgentIdentity agent)
