@@ -24,7 +24,6 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.IntPredicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -171,9 +170,8 @@ public final class ConsentPolicy {
 
   /**
    * Charges a run to the people who can afford it, if the budget counts per person. Call it after
-   * {@link #decideData}. The others add nothing to any sum. In training, their samples lose their
-   * label but are still computed, because the agent's speed would otherwise tell how many there
-   * are.
+   * {@link #decideData}. The others add nothing to any sum. They are still computed, because the
+   * agent's speed would otherwise tell how many there are.
    *
    * @throws RefusedException if the budget's files are unusable
    */
@@ -197,9 +195,7 @@ public final class ConsentPolicy {
           "Run %s leaves out %s without an identifier, because nobody knows what they have spent."
               .formatted(run.id(), Figures.count(data.size() - named.length, "sample")));
     }
-    IntPredicate isPaid = i -> data.isNamed(i) && admitted.contains(data.person(i));
-    // Counts also take samples without a label.
-    return run.hasExactSums() ? data.where(isPaid) : data.unlabelling(isPaid.negate());
+    return data.withholding(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
   }
 
   private Set<Long> admit(RunDefinition run, String identifier, Set<Long> present) {
@@ -302,7 +298,10 @@ public final class ConsentPolicy {
           state.terms().reliesOnOthers(run)
               ? Lineage.faultOfLedger(log, run, earlier.get())
               : Lineage.fault(log, run, earlier.get());
-      starts.put(run.digest(), new RunFacts.Start(earlier, fault));
+      List<String> series = earlier.get().lineage(log.runs());
+      boolean isPublic =
+          log.find(Optional.of(series.getLast())).filter(Lineage::hasPublicStart).isPresent();
+      starts.put(run.digest(), new RunFacts.Start(earlier, fault, isPublic ? List.of() : series));
     }
     return starts.get(run.digest());
   }

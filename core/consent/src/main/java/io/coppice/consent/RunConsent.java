@@ -152,6 +152,10 @@ public record RunConsent(Map<String, Entry> entries) {
         concerns.add(Concern.FRESH_START);
       }
     }
+    List<String> series = facts.start().operatorSeries();
+    if (!series.isEmpty() && allowed.stream().noneMatch(earlier -> series.contains(earlier.run))) {
+      concerns.add(Concern.WEIGHTS); // only others have agreed to them
+    }
     long recent =
         allowed.stream()
             .filter(earlier -> earlier.preprocessing.equals(preprocessing))

@@ -5,6 +5,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
 import java.time.LocalDate;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -20,11 +21,14 @@ public sealed interface RunFacts {
    *
    * @param earlier the run that this one continues; empty if there is none, or the log lacks it
    * @param linkFault why the initial weights are not known to follow from that run
+   * @param operatorSeries ids of the earlier runs, if the operator chose the first one's weights
    */
-  record Start(Optional<RunDefinition> earlier, Optional<String> linkFault) implements RunFacts {
+  record Start(
+      Optional<RunDefinition> earlier, Optional<String> linkFault, List<String> operatorSeries)
+      implements RunFacts {
 
     /** Nothing is known about the initial weights. */
-    static final Start UNCHECKED = new Start(Optional.empty(), Optional.empty());
+    static final Start UNCHECKED = new Start(Optional.empty(), Optional.empty(), List.of());
   }
 
   /**

@@ -34,6 +34,7 @@ final class Clinic {
 
   final PartnerHome home;
   final List<String> said = new ArrayList<>();
+  List<String> operatorSeries = List.of();
   LocalDate today = LocalDate.of(2030, 1, 1);
 
   private final Path table;
@@ -128,7 +129,8 @@ final class Clinic {
   /** Lets the agent look at a run, whose link to an earlier one has been verified. */
   Decision decide(RunDefinition run, String... ended) {
     LocalDataSource data = data();
-    RunFacts.Start verified = new RunFacts.Start(Optional.of(run), Optional.empty());
+    RunFacts.Start verified =
+        new RunFacts.Start(Optional.of(run), Optional.empty(), operatorSeries);
     Decision decision =
         consent()
             .decide(

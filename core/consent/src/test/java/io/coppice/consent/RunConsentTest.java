@@ -130,6 +130,17 @@ class RunConsentTest {
   }
 
   @Test
+  void theOperatorsWeightsDoNotSlipInThroughTheRunOfOthers() {
+    clinic.home.rememberNoise(false);
+    RunDefinition second = clinic.next("second", clinic.run("of-others"));
+    clinic.operatorSeries = List.of("of-others");
+    assertThat(question(second)).containsExactly(WEIGHTS);
+    agree(second);
+    clinic.operatorSeries = List.of("second", "of-others");
+    assertThat(question(clinic.next("third", second))).isEmpty();
+  }
+
+  @Test
   void aWeeklySeriesNeedsNoQuestionButABurstDoes() throws IOException {
     clinic.home.rememberNoise(false);
     RunDefinition run = clinic.run("week-0");

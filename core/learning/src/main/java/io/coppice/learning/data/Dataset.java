@@ -416,10 +416,18 @@ public final class Dataset {
     return kept.length == size() ? this : subset(kept);
   }
 
-  /** The same samples; those whose index passes a test lose their label. */
-  public Dataset unlabelling(IntPredicate isChosen) {
+  /** Whether a sample must add nothing to a sum. */
+  public boolean isWithheld(int index) {
+    return labels.withheld().get(position(index));
+  }
+
+  /**
+   * The same fitted samples. Those whose index passes a test are {@linkplain #isWithheld withheld},
+   * and lose their label.
+   */
+  public Dataset withholding(IntPredicate isChosen) {
     int[] positions = IntStream.range(0, size()).filter(isChosen).map(this::position).toArray();
-    return new Dataset(shape, samples, labels.without(positions), people, view, notes);
+    return new Dataset(shape, samples, labels.withholding(positions), people, view, notes);
   }
 
   /**

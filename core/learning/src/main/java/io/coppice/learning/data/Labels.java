@@ -4,6 +4,7 @@ import static io.coppice.learning.Numbers.floats;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -29,6 +30,7 @@ import java.util.stream.IntStream;
  * @param weights of a sample in training, by class
  * @param target present if a number is predicted
  * @param problem why the classes are unknown; empty if they are known
+ * @param withheld samples that must add nothing to a sum
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record Labels(
@@ -37,7 +39,8 @@ public record Labels(
     float[] wanted,
     float[] weights,
     Optional<Target> target,
-    String problem) {
+    String problem,
+    BitSet withheld) {
 
   /** Numbers that occur in fewer samples on average are predicted as numbers, not as classes. */
   private static final int SAMPLES_OF_A_CLASS = 5;
@@ -57,6 +60,16 @@ public record Labels(
    * @param place where the class occurs first, as the start of a message; may be empty
    */
   record Name(String name, String place) {}
+
+  private Labels(
+      int[] ids,
+      List<Name> classes,
+      float[] wanted,
+      float[] weights,
+      Optional<Target> target,
+      String problem) {
+    this(ids, classes, wanted, weights, target, problem, new BitSet());
+  }
 
   /** Numbers by value, then words by alphabet. */
   public static final Comparator<String> BY_NUMBER_OR_NAME =
@@ -141,11 +154,15 @@ public record Labels(
     return problem.isEmpty() ? this : inOrder(ids, List.of());
   }
 
-  /** The same labels, except that these samples have none. */
-  Labels without(int[] samples) {
+  /** The same labels, except that these samples are withheld, and so have none. */
+  Labels withholding(int[] samples) {
     int[] kept = ids.clone();
-    Arrays.stream(samples).forEach(sample -> kept[sample] = NONE);
-    return new Labels(kept, classes, wanted, weights, target, problem);
+    BitSet marked = new BitSet();
+    for (int sample : samples) {
+      kept[sample] = NONE;
+      marked.set(sample);
+    }
+    return new Labels(kept, classes, wanted, weights, target, problem, marked);
   }
 
   /** The names in their usual order: numbers by value, words by alphabet. */

@@ -200,7 +200,7 @@ public abstract class SumAlgorithm implements Algorithm {
       long[] own = ofUnit.apply(data.subset(samples));
       double norm =
           Math.sqrt(Arrays.stream(own).mapToDouble(value -> (double) value * value).sum());
-      double scale = norm > most ? most / norm : 1;
+      double scale = data.isWithheld(samples[0]) ? 0 : norm > most ? most / norm : 1;
       for (int i = 0; i < sum.length; i++) {
         sum[i] += (long) (own[i] * scale); // towards 0, so the vector never grows
       }
