@@ -186,7 +186,8 @@ record NoiseChoice(
     }
     boolean arePerPerson = names(terms -> !terms.isPerPerson()).isEmpty();
     return arePerPerson
-        ? "Each person can be in %s like this one. New people bring a budget of their own."
+        ? ("Each person can be in %s like this one, and then stays out unnoticed. A series"
+                + " therefore needs new people, or its later runs add nothing but noise.")
             .formatted(Figures.count(runs, "run"))
         : "The partners' privacy budgets allow %s like this one, including it."
             .formatted(Figures.count(runs, "run"));

@@ -75,7 +75,9 @@ final class PersonBudgets {
     }
     int own = runs.indexOf(digest);
     double[] costs = runs.stream().mapToDouble(one -> budget.muSquared(one::equals)).toArray();
-    double left = limit.muSquared() - budget.muSquared(one -> !runs.contains(one)) - costs[own];
+    // Statistics count only those who can also afford the training.
+    double wanted = costs[own] + run.algorithm().muSquaredOfTraining(run);
+    double left = limit.muSquared() - budget.muSquared(one -> !runs.contains(one)) - wanted;
     Set<Long> admitted = new HashSet<>();
     for (long person : present) {
       BitSet joined = people.computeIfAbsent(hash(person), _ -> new BitSet());

@@ -3,14 +3,19 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.model.Mask;
 import io.coppice.learning.statistics.NoisyHistograms;
+import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Histograms;
+import io.coppice.run.RunModel;
 import io.coppice.run.draft.NoiseDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.KeeperKeys;
+import io.coppice.schemas.MaskPublished;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -20,6 +25,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -100,24 +107,38 @@ class PersonBudgetsTest {
   }
 
   @Test
-  void histogramsCountNobodyWhoseBudgetIsSpent() throws IOException {
-    train(clinic.run("all", "privacy.epsilon=8"));
+  void histogramsCountOnlyThoseWhoCanAlsoAffordTheTraining() throws Exception {
+    train(clinic.run("most", "privacy.epsilon=7.5"));
     assertThat(counted(clinic.histograms("none-left", QUARTER))).isZero();
     export(IntStream.range(0, 230), 0);
-    // A column, the label and the number of people.
-    assertThat(counted(clinic.histograms("thirty", QUARTER)))
-        .isEqualTo(3 * 30 * NoisyHistograms.PERSON);
+    assertThat(counted(clinic.histograms("thirty", QUARTER))).isEqualTo(30);
   }
 
-  private long counted(RunDefinition run) {
+  private long counted(RunDefinition run) throws InterruptedException {
     clinic.decide(run).enforce();
     AgentData own =
         clinic.data().samplesFor(run).choosing(all -> clinic.consent().withinBudgets(run, all));
-    Dataset data = run.algorithm().prepare(run, own, _ -> {}).train();
-    return Arrays.stream(data.records())
-        .map(person -> new Histograms().sum(run, data.subset(person), List.of()))
-        .flatMapToLong(Arrays::stream)
-        .sum();
+    AgentData data = run.algorithm().prepare(run, own, _ -> {});
+    assertThat(data.train().size()).as("all are computed").isEqualTo(exported.length);
+    Device device =
+        new Device() {
+          @Override
+          public <V> V compute(Supplier<V> work) {
+            return work.get();
+          }
+
+          @Override
+          public <V> V train(RunDefinition trained, Function<LocalTrainer, V> work) {
+            throw new AssertionError("histograms need no trainer");
+          }
+        };
+    RunModel first =
+        new RunModel(-1, new MaskPublished(), Mask.full(run.layout()), run.initialParameters());
+    try (ClientWork work = run.algorithm().client(run, "agent", data, device)) {
+      long[] sum = work.compute(first, null).orElseThrow().values().longs();
+      // A person adds to three histograms: of the column, of the label, and of people.
+      return Math.round(Arrays.stream(sum).sum() / (3.0 * NoisyHistograms.PERSON));
+    }
   }
 
   @Test

@@ -57,9 +57,7 @@ class JavaGuideTest extends CoalitionStory {
       example.answer("yes", "yes");
       example.await("Not everybody has joined");
       found(HEAD, _ -> patients(), "clinic-b", "clinic-c");
-      start(
-          "--run heart-1 --model logistic --epsilon 7 --data "
-              + clinic.file("patients.csv"));
+      start("--run heart-1 --model logistic --epsilon 7 --data " + clinic.file("patients.csv"));
 
       example.await("Predicted: ill {");
       assertThat(example.exitCode()).isZero();
