@@ -57,8 +57,9 @@ class OwnDataTest {
       second.join();
       third.join();
       assertThat(third.isRefused()).isTrue();
-      assertThat(third.fault())
-          .contains(
+      assertThat(third.fault().orElseThrow())
+          .contains("classes: {poor: CLASS}")
+          .startsWith(
               "Run tables cannot use the data of agent table-2: "
                   + directory.resolve("table-2.csv")
                   + ":3: There is no class 'poor' in this run; its classes are young, rich, old.");
