@@ -1,8 +1,13 @@
 package io.coppice.aggregator.records;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.coppice.schemas.ReleasedSchemas;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaNormalization;
 import org.apache.avro.message.BinaryMessageDecoder;
@@ -20,17 +25,30 @@ public final class StateCodec {
 
   private StateCodec() {}
 
-  /** A decoder that also reads the log's records as earlier versions have stored them. */
+  /** A decoder that also reads entries as earlier versions have stored them. */
   public static <T> BinaryMessageDecoder<T> decoder(Class<T> type) {
     SpecificData model = SpecificData.getForClass(type);
     return new BinaryMessageDecoder<>(model, model.getSchema(type), StateCodec::released);
   }
 
   private static Schema released(long fingerprint) {
-    return ReleasedSchemas.byId().values().stream()
+    return Stream.concat(ReleasedSchemas.byId().values().stream(), earlierStates().stream())
         .filter(schema -> SchemaNormalization.parsingFingerprint64(schema) == fingerprint)
         .findAny()
         .orElse(null);
+  }
+
+  /** Of entries that are in no topic of the log. */
+  static List<Schema> earlierStates() {
+    try (InputStream file = StateCodec.class.getResourceAsStream("earlier-schemas.txt")) {
+      return new String(file.readAllBytes(), UTF_8)
+          .lines()
+          .filter(line -> !line.startsWith("#"))
+          .map(line -> new Schema.Parser().parse(line))
+          .toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   public static <T extends SpecificRecord> byte[] encode(BinaryMessageEncoder<T> encoder, T entry) {
