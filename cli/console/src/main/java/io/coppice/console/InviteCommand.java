@@ -99,6 +99,8 @@ final class InviteCommand extends Subcommand {
     if (!unknown.isEmpty() && !hasContinued) {
       throw UserError.badInput("Nobody has invited " + unknown.getFirst() + ".");
     }
+    // A repeated command names partners that are gone already, but so does a typing error.
+    unknown.forEach(name -> out.printf("Nobody with the name %s is invited.%n", name));
   }
 
   private ClusterOptions cluster() {
