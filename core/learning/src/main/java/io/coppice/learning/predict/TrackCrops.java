@@ -145,7 +145,7 @@ public final class TrackCrops implements AutoCloseable {
 
   /** A partner may be reading the folder, and skips hidden files. */
   private void write(BufferedImage image, String className, String name) throws IOException {
-    Path part = Files.createDirectories(folder.resolve(className)).resolve(".part");
+    Path part = Files.createDirectories(folder.resolve(className)).resolve(".part-" + name);
     try {
       try (var out = Files.newOutputStream(part)) {
         ImageIO.write(image, "png", out);
