@@ -169,7 +169,10 @@ public record Demo(
       PrivacyGuarantee.of(defined, List::of).promise().forEach(out::println);
       say("%s", data.aboutRecords());
     } else {
-      say("%s --epsilon 8 adds it.", PrivacyGuarantee.WITHOUT_NOISE);
+      say(
+          "%s%s",
+          PrivacyGuarantee.WITHOUT_NOISE,
+          defined.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
       int unused =
           shares.stream()
               .mapToInt(own -> own.train().size() - own.fit(defined).train().size())
