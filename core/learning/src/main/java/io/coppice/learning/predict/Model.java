@@ -7,7 +7,9 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
-import io.coppice.learning.data.table.NewRows;
+import io.coppice.learning.data.table.Row;
+import io.coppice.learning.data.table.RowEncoder;
+import io.coppice.learning.data.table.RowReader;
 import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
@@ -41,6 +43,8 @@ public final class Model implements AutoCloseable {
   private final TrainedModel model;
   private final Predictor predictor;
   private final PhotoChecks checks;
+  private final RowReader reader;
+  private final RowEncoder encoder;
 
   /** The features that tell an unknown photo. */
   private final int[] used;
@@ -56,6 +60,8 @@ public final class Model implements AutoCloseable {
   public Model(TrainedModel trained, PhotoChecks checks) {
     model = CompactModel.of(trained);
     this.checks = checks;
+    reader = new RowReader(model.data());
+    encoder = new RowEncoder(model.data());
     used =
         checks.known().isEmpty()
             ? new int[0]
@@ -134,8 +140,22 @@ public final class Model implements AutoCloseable {
       throw new DataFormatException(
           "The model takes a window of %d rows, not %d.", window, rows.size());
     }
-    NewRows sample = NewRows.of(rows, model.data());
-    return sample.missing(0) == 1 ? Prediction.EMPTY : compute(sample.inputs(0), sample.doubts(0));
+    List<Row> read = rows.stream().map(reader::read).toList();
+    for (Row row : read) {
+      if (!row.absent().isEmpty()) { // a misspelt key must not pass for a missing value
+        throw new DataFormatException(
+            "The row has no column %s; give null if its value is missing.",
+            row.absent().getFirst());
+      }
+    }
+    return predictRows(read);
+  }
+
+  /** For Coppice's own commands: predicts a whole {@link #window} of rows that are read. */
+  public Prediction predictRows(List<Row> rows) {
+    return encoder.missing(rows) == 1
+        ? Prediction.EMPTY
+        : compute(encoder.inputs(rows), encoder.doubts(rows));
   }
 
   /**

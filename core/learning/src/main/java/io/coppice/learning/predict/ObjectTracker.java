@@ -37,7 +37,7 @@ public final class ObjectTracker {
   /** The weight of a vote while the object is at the edge of the picture, and may be cut off. */
   private static final double CUT_OFF = 0.05;
 
-  private final @Nullable Model model;
+  private @Nullable Model model;
   private final Tracks tracks = new Tracks();
   private final Map<Track, Named> named = new LinkedHashMap<>();
   private @Nullable Motion motion;
@@ -56,8 +56,17 @@ public final class ObjectTracker {
    * @throws DataFormatException unless it takes images and predicts classes
    */
   public ObjectTracker(Model model) {
-    model.checkNamesImages();
-    this.model = model;
+    use(model);
+  }
+
+  /**
+   * Names objects with another model from the next frame on. Tracks keep their numbers and votes.
+   *
+   * @throws DataFormatException unless it takes images and predicts classes
+   */
+  public void use(Model other) {
+    other.checkNamesImages();
+    model = other;
   }
 
   /** Follows objects without naming them, such as to collect the first {@link TrackCrops}. */

@@ -54,6 +54,6 @@ public final class PredictedData {
   }
 
   private boolean isBlankRow(int sample) {
-    return rows.filter(table -> table.missing(sample) == 1).isPresent();
+    return rows.filter(table -> table.isEmpty(sample)).isPresent();
   }
 }

@@ -217,7 +217,7 @@ class ModelTest {
             .isEqualTo(expected.get(i));
       }
       assertThat(model.predict(rows.get(3)).warnings())
-          .containsExactly("age is not a number", "smoker has an unknown word");
+          .containsExactly("age is not a number", "smoker has an unknown category");
       assertThat(model.predict(rows.get(4)).isAnswered()).isFalse();
     }
   }

@@ -157,7 +157,7 @@ final class Column {
   }
 
   /** Some tools write whole numbers as 3.0. */
-  private static String plain(String text, float number) {
+  static String plain(String text, float number) {
     if (number == Math.rint(number) && text.matches("-?[0-9]+[.,]0+")) {
       String whole = text.replaceFirst("[.,]0+$", "");
       return Float.parseFloat(whole) == number ? whole : text;

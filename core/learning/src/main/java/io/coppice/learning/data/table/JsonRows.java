@@ -55,7 +55,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   }
 
   /** The values of a row. Those of an object in it are called {@code user.age}. */
-  private static Map<String, JsonNode> flat(String start, ObjectNode row) {
+  static Map<String, JsonNode> flat(String start, ObjectNode row) {
     Map<String, JsonNode> values = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> field : row.properties()) {
       String key = start + field.getKey();

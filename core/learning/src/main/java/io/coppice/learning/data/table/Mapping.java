@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.yaml.snakeyaml.nodes.MappingNode;
 import org.yaml.snakeyaml.nodes.Node;
@@ -174,6 +175,10 @@ final class Mapping {
     return !classes.isEmpty();
   }
 
+  boolean isDeclaredMissing(String name) {
+    return missing.stream().anyMatch(name::equalsIgnoreCase);
+  }
+
   /** What runs call the column with this title. */
   String name(String title) {
     return columns.getOrDefault(title, title);
@@ -299,10 +304,17 @@ final class Mapping {
             title,
             table.file().getFileName(),
             found.isEmpty() ? "no values" : DataSpec.listed(MappingAdvice.frequent(column)));
+    table.replace(column, column.translated(translation(pairs)));
+  }
+
+  /** Translates the categories of the column that runs call by this name. */
+  UnaryOperator<String> translation(String name) {
+    return words.containsKey(name) ? translation(words.get(name)) : UnaryOperator.identity();
+  }
+
+  private static UnaryOperator<String> translation(Map<String, String> pairs) {
     Vocabulary own = new Vocabulary(List.copyOf(pairs.keySet()));
     List<String> common = List.copyOf(pairs.values());
-    table.replace(
-        column,
-        column.translated(word -> own.contains(word) ? common.get(own.indexOf(word)) : word));
+    return word -> own.contains(word) ? common.get(own.indexOf(word)) : word;
   }
 }

@@ -55,6 +55,9 @@ enum Role {
               + "|city|town|county|district|region|state|country");
   private static final String ID = "(.* )?(ids?|uuid|guid|identifi(er|ant))|id .*";
 
+  private static final String SERIES =
+      NOUN.formatted("unit|engine|sensor|asset|vehicle|station|series|session");
+
   /** These name things only if they have many values. */
   private static final String NUMBERED = ".+ (nr|no|nbr|number|key)|case|record|unit|batch|lot";
 
@@ -157,6 +160,17 @@ enum Role {
   /** Whether a column of numbers counts from a fixed day. */
   static boolean isTimestamp(Column column) {
     return column.range().getMin() >= SECONDS || title(column.title()).matches("time ?stamp.*");
+  }
+
+  /** Whether a title names the person or machine of a time series. Ids of events do not. */
+  static boolean namesSeries(String column) {
+    String title = title(column);
+    return title.matches(PERSON + "|" + SERIES) || (title.matches(THING) && !title.matches(PLACE));
+  }
+
+  /** Whether a field with this title and value says when its record was made. */
+  static boolean isClock(String column, String cell) {
+    return mayTellTime(column, cell) && !title(column).matches(BIRTH);
   }
 
   /** Whether a column with this title and cell must know all its values, to order the rows. */

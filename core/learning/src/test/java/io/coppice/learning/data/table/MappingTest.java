@@ -243,10 +243,9 @@ class MappingTest {
             () -> Datasets.openToPredict(today, 1, trainedOn).fitToPredict(run, input()));
     Files.writeString(today.resolveSibling("data.yaml"), advised("columns", lacking.getMessage()));
 
-    NewRows rows =
-        new NewRows(
-            TableSamples.of(Datasets.openToPredict(today, 1, trainedOn)).orElseThrow(), run);
-    assertThat(rows.inputs(0))
-        .isEqualTo(NewRows.of(List.of(Map.of("age", "", "sex", "f", "crp", 100.5)), run).inputs(0));
+    float[] inputs = new float[run.inputs()];
+    Datasets.openToPredict(today, 1, trainedOn).fitToPredict(run, input()).copySample(0, inputs, 0);
+    Row mapped = new RowReader(run).read(Map.of("age", "", "sex", "f", "crp", 100.5));
+    assertThat(inputs).isEqualTo(new RowEncoder(run).inputs(List.of(mapped)));
   }
 }

@@ -1,0 +1,28 @@
+package io.coppice.learning.data.table;
+
+import java.util.List;
+import java.util.Map;
+
+/**
+ * One record that a model is asked about, from {@link RowReader}.
+ *
+ * @param cells by the model's name of their column
+ * @param others the fields that the model does not read, as they came
+ * @param absent the model's columns that the record lacks; they count as missing values
+ * @param doubts why the record may have been misread
+ */
+public record Row(
+    Map<String, Cell> cells, Map<String, Object> others, List<String> absent, List<String> doubts) {
+
+  /**
+   * @param text empty for a missing value
+   * @param number NaN if the text is none
+   */
+  record Cell(String text, float number) {
+    static final Cell MISSING = new Cell("", Float.NaN);
+  }
+
+  Cell cell(String column) {
+    return cells.getOrDefault(column, Cell.MISSING);
+  }
+}

@@ -1,0 +1,152 @@
+package io.coppice.learning.data.table;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectReader;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import de.siegmar.fastcsv.reader.CsvParseException;
+import de.siegmar.fastcsv.reader.CsvReader;
+import io.coppice.learning.data.DataFormatException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Parses the lines of a stream one by one: JSON objects, or CSV below a header. A failure's message
+ * is a phrase about the line, such as {@code is not a JSON object}.
+ */
+public final class TextRecords {
+
+  private static final ObjectReader JSON =
+      new ObjectMapper().reader(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+
+  private final RowReader reader;
+  private final Charset charset;
+  private boolean isJson;
+  private List<String> header = List.of();
+  private char separator;
+
+  public TextRecords(RowReader reader) {
+    this.reader = reader;
+    charset = reader.options().encoding().map(Charset::forName).orElse(StandardCharsets.UTF_8);
+  }
+
+  /**
+   * The fields of a JSON object in UTF-8. Nested ones are called {@code user.age}.
+   *
+   * @throws DataFormatException if the bytes are anything else
+   */
+  public static Map<String, Object> json(byte[] bytes) {
+    JsonNode tree;
+    try {
+      tree = JSON.readTree(bytes);
+    } catch (IOException e) {
+      throw new DataFormatException(e, "is not valid JSON");
+    }
+    if (!(tree instanceof ObjectNode object)) {
+      throw new DataFormatException("is not a JSON object");
+    }
+    Map<String, Object> fields = new LinkedHashMap<>();
+    JsonRows.flat("", object).forEach((title, value) -> fields.put(title, plain(value)));
+    return fields;
+  }
+
+  private static Object plain(JsonNode value) {
+    return switch (value.getNodeType()) {
+      case NULL -> null;
+      case NUMBER -> value.numberValue();
+      case BOOLEAN -> value.booleanValue();
+      case STRING -> value.textValue();
+      default -> value.toString();
+    };
+  }
+
+  public boolean hasHeader() {
+    return !header.isEmpty();
+  }
+
+  /** The titles of a CSV stream, each with a null; empty for JSON, or before the header. */
+  public Map<String, Object> header() {
+    return fields(header, List.of());
+  }
+
+  /**
+   * Parses the next line. The header is the first line with a column of the model.
+   *
+   * @return its fields; empty for a header or a blank line
+   * @throws DataFormatException if the line is broken
+   */
+  public Optional<Map<String, Object>> parse(byte[] line) {
+    String text = text(line).replace("\uFEFF", "");
+    if (text.isBlank()) {
+      return Optional.empty();
+    }
+    isJson |= header.isEmpty() && text.stripLeading().startsWith("{");
+    if (isJson) {
+      return Optional.of(json(text.getBytes(StandardCharsets.UTF_8)));
+    }
+    if (header.isEmpty()) {
+      findHeader(text);
+      return Optional.empty();
+    }
+    List<String> cells = cells(text, separator);
+    if (cells.size() < header.size() || new Lines.Line(0, cells).width() > header.size()) {
+      throw new DataFormatException(
+          "has %d cells, but there are %d columns", cells.size(), header.size());
+    }
+    return cells.equals(header) ? Optional.empty() : Optional.of(fields(header, cells));
+  }
+
+  private String text(byte[] line) {
+    try {
+      return charset.newDecoder().decode(ByteBuffer.wrap(line)).toString();
+    } catch (CharacterCodingException e) {
+      throw new DataFormatException(e, "is not text in %s", charset);
+    }
+  }
+
+  private void findHeader(String line) {
+    for (char mark : reader.options().separator().orElse("\t;|,").toCharArray()) {
+      List<String> titles = cells(line, mark);
+      if (titles.stream().anyMatch(title -> reader.column(title, Map.of()).isPresent())
+          && (titles.size() > 1 || mark == ',')) {
+        header = titles;
+        separator = mark;
+        reader.separatedBy(mark);
+        return;
+      }
+    }
+    throw new DataFormatException("is neither JSON nor a CSV header with the model's columns");
+  }
+
+  private static List<String> cells(String line, char separator) {
+    try (Stream<List<String>> records =
+        CsvReader.builder()
+            .fieldSeparator(separator)
+            .allowExtraCharsAfterClosingQuote(true)
+            .ofCsvRecord(line)
+            .stream()
+            .map(record -> record.getFields())) {
+      return records.findFirst().orElse(List.of()).stream().map(String::strip).toList();
+    } catch (CsvParseException e) {
+      throw new DataFormatException(e, "is not valid CSV");
+    }
+  }
+
+  private static Map<String, Object> fields(List<String> titles, List<String> cells) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    for (int c = 0; c < titles.size(); c++) {
+      fields.putIfAbsent(titles.get(c), c < cells.size() ? cells.get(c) : null);
+    }
+    fields.remove("");
+    return fields;
+  }
+}
