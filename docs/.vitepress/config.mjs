@@ -14,6 +14,7 @@ const navigation = {
     'Your own model': 'docs/models.md',
     'Your PyTorch script': 'docs/pytorch.md',
     'Photos and a camera': 'docs/camera.md',
+    'Make predictions': 'docs/predict.md',
     'Compare policies': 'docs/compare.md',
     Limits: 'docs/limits.md',
     Alternatives: 'docs/alternatives.md',

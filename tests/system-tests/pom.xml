@@ -53,6 +53,19 @@
       <version>${nd4j.version}</version>
       <scope>test</scope>
     </dependency>
+    <!-- The console tools of docs/predict.md. The broker brings their libraries. -->
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-tools</artifactId>
+      <version>${kafka.version}</version>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
   </dependencies>
 
   <build>

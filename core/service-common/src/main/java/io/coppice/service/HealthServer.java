@@ -107,7 +107,7 @@ public final class HealthServer implements AutoCloseable {
   }
 
   /** The port that was opened; 0 for none. */
-  int port() {
+  public int port() {
     return http == null ? 0 : http.number();
   }
 

@@ -86,6 +86,16 @@ public record ModelStore(PartnerHome home) {
                     "You have no current model yet; 'coppice join' keeps one after the first good run."));
   }
 
+  /**
+   * The path that always leads to the current model.
+   *
+   * @throws UserError if there is none yet
+   */
+  public Path currentFile() {
+    var _ = current();
+    return home.file("current").resolve(MODEL);
+  }
+
   public boolean hasCurrent() {
     return Files.exists(home.file("current"));
   }

@@ -1,17 +1,31 @@
 package io.coppice.console.model;
 
 import io.coppice.console.common.Subcommand;
+import io.coppice.console.predict.AnswerCounts;
+import io.coppice.console.predict.CurrentModel;
+import io.coppice.console.predict.OwnTopic;
+import io.coppice.console.predict.PipePrediction;
 import io.coppice.console.predict.PredictionReport;
+import io.coppice.console.predict.RecordPredictor;
 import io.coppice.console.predict.Regions;
+import io.coppice.console.predict.TopicPrediction;
+import io.coppice.console.predict.TopicWriter;
 import io.coppice.console.predict.VideoOptions;
 import io.coppice.console.predict.VideoPrediction;
 import io.coppice.console.predict.VideoSource;
+import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.table.TableOptions;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
+import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
+import io.coppice.service.HealthServer;
 import io.coppice.service.StopSignal;
+import java.io.BufferedInputStream;
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,19 +34,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code coppice predict}: answers new rows, images or a video with a model. */
+/** {@code coppice predict}: answers new rows, images, a topic or a video with a model. */
 @Command(name = "predict", mixinStandardHelpOptions = true, sortOptions = false)
 public final class PredictCommand extends Subcommand {
+
+  private static final int STOP_SECONDS = 20;
 
   @Mixin private ModelOption chosen;
 
   @Option(names = "--data", paramLabel = "PATH")
-  private Path data;
+  private String data;
 
   @Option(names = "--video", paramLabel = "SOURCE")
   private String video;
@@ -50,21 +66,33 @@ public final class PredictCommand extends Subcommand {
   private Path crops;
 
   @Option(names = "--predictions", paramLabel = "FILE")
-  private Path predictions;
+  private String predictions;
 
   @Option(names = "--json")
   private boolean json;
+
+  @Option(names = "--kafka-config", paramLabel = "FILE")
+  private Path kafkaConfig;
+
+  @Option(names = "--http-port", paramLabel = "PORT")
+  private Integer httpPort;
+
+  @Option(names = "--http-host", paramLabel = "ADDRESS", defaultValue = "0.0.0.0")
+  private String httpHost;
+
+  private final AnswerCounts counts = new AnswerCounts();
+
+  /** Where the answers go, unless that is standard output or a topic. */
+  private Optional<Path> file = Optional.empty();
 
   /** Whose model it is; empty for one from elsewhere. */
   private Optional<ModelStore> partner = Optional.empty();
 
   @Override
   protected void execute() throws Exception {
-
-    if (predictions != null) {
-      UserError.checkWritable("--predictions", predictions);
-      json |= predictions.toString().matches("(?i).*\\.(jsonl?|ndjson)");
-    }
+    file = Optional.ofNullable(predictions).filter(name -> !isTopic(name)).map(Path::of);
+    file.ifPresent(path -> UserError.checkWritable("--predictions", path));
+    json |= isTopic(predictions) || String.valueOf(predictions).matches("(?i).*\\.(jsonl?|ndjson)");
     if ((data == null) == (video == null)) {
       throw UserError.badInput(
           "Name the new data with either --data or --video; 'coppice model benchmark' measures"
@@ -76,9 +104,19 @@ public final class PredictCommand extends Subcommand {
     }
     if (video != null) {
       answerVideo();
+    } else if (isTopic(data)) {
+      answerTopic();
     } else {
       answerData();
     }
+  }
+
+  private static boolean isTopic(String address) {
+    return address != null && address.matches("(?is)kafka:.*");
+  }
+
+  private OwnTopic topic(String option, String address) {
+    return OwnTopic.of(option, address, Optional.ofNullable(kafkaConfig));
   }
 
   private boolean isChosen() {
@@ -88,7 +126,7 @@ public final class PredictCommand extends Subcommand {
   }
 
   /** The first crops are collected before there is a model. */
-  private Optional<ModelCard> readVideoModel() throws Exception {
+  private Optional<CurrentModel> readVideoModel() throws Exception {
     boolean needsNone = (crops != null || Boolean.TRUE.equals(objects)) && regions.isEmpty();
     if (needsNone
         && !isChosen()
@@ -99,25 +137,48 @@ public final class PredictCommand extends Subcommand {
     return Optional.of(readModel());
   }
 
-  private ModelCard readModel() throws Exception {
+  private CurrentModel readModel() throws Exception {
     boolean isChosen = isChosen();
     partner = isChosen ? chosen.file().flatMap(ModelStore::around) : ModelStore.near(Path.of(""));
-    ModelCard card;
-    if (isChosen || partner.isEmpty()) {
-      card = chosen.read();
-    } else {
+    Consumer<ModelCard> prepare = card -> {};
+    CurrentModel model;
+    if (!isChosen && partner.isPresent()) {
       ModelStore store = partner.get();
-      card = UserError.reading(() -> ModelCard.readWithKnown(store.file(store.current())));
+      model = UserError.reading(() -> new CurrentModel(store.currentFile(), prepare, err));
       store.otherSeries().forEach(err::println);
+    } else if (chosen.file().isPresent() && !chosen.namesRun()) {
+      model =
+          UserError.reading("--model", () -> new CurrentModel(chosen.file().get(), prepare, err));
+    } else if (isTopic(data) || isTopic(predictions)) {
+      // Otherwise --bootstrap and its relatives could be taken for options of the topic.
+      throw UserError.badInput(
+          "A topic needs the model as a file: name it with --model, or start in a partner's"
+              + " directory. Client properties for your own Kafka go into --kafka-config.");
+    } else {
+      ModelCard card = chosen.read();
+      prepare.accept(card);
+      model = new CurrentModel(card);
     }
-    card.notes(Instant.now()).forEach(err::println);
-    return card;
+    model.card().notes(Instant.now()).forEach(err::println);
+    return model;
+  }
+
+  /** Topics and cameras run as services, so they have a port by default. */
+  private HealthServer openPort(boolean isService, Optional<CurrentModel> model) {
+    HealthServer server =
+        HealthServer.open(
+            httpHost, httpPort != null ? httpPort : isService ? HealthServer.USUAL_PORT : 0);
+    counts.showOn(server, model);
+    if (server.port() != 0) {
+      err.printf("/health and /prometheus are at port %d.%n", server.port());
+    }
+    return server;
   }
 
   private void answerVideo() throws Exception {
     VideoSource source = VideoSource.of(video, System.getProperty("os.name"));
     if (!source.isLive()) {
-      checkNotOverwritten("--predictions", predictions, Path.of(video));
+      checkNotOverwritten("--predictions", file.orElse(null), Path.of(video));
       checkNotOverwritten("--annotate", annotated, Path.of(video));
     }
     if (annotated != null) {
@@ -127,8 +188,8 @@ public final class PredictCommand extends Subcommand {
       throw UserError.badInput("--crops saves objects, so leave --no-objects out.");
     }
     Map<String, Box> named = Regions.parse(regions);
-    Optional<ModelCard> card = readVideoModel();
-    boolean namesObjects = card.filter(own -> own.model().namesObjects()).isPresent();
+    Optional<CurrentModel> model = readVideoModel();
+    boolean namesObjects = model.filter(own -> own.card().model().namesObjects()).isPresent();
     if (objects == null && namesObjects) {
       err.println(
           "The model has the class background, so it names what moves; --no-objects turns that off.");
@@ -141,15 +202,37 @@ public final class PredictCommand extends Subcommand {
             Optional.ofNullable(annotated));
     boolean printsRows = json && predictions == null;
     // The signal is closed last, so that the process lives until its files are complete.
-    try (StopSignal stop = new StopSignal(() -> {}, 10);
+    try (StopSignal stop = new StopSignal(() -> {}, STOP_SECONDS);
+        var _ = model.orElse(null);
+        var _ = openPort(source.isLive() && isTopic(predictions), model);
         VideoPrediction prediction =
-            new VideoPrediction(card, source, options, printsRows ? err : out, err);
-        Writer file =
-            predictions == null ? Writer.nullWriter() : Files.newBufferedWriter(predictions)) {
-      // A camera never ends, so it must notice when the program after a pipe is gone.
-      BooleanSupplier isStopped = () -> stop.isGiven() || System.out.checkError();
-      prediction.run(printsRows ? out : file, json, VideoPrediction.SILENCE, isStopped);
+            new VideoPrediction(model, source, options, counts, printsRows ? err : out, err);
+        Writer target = openOutput(source.name())) {
+      Writer none = Writer.nullWriter();
+      prediction.run(
+          printsRows ? out : file.isPresent() ? target : none,
+          json,
+          isTopic(predictions) ? target : none,
+          VideoPrediction.SILENCE,
+          () -> stop.isGiven() || isOutputClosed());
     }
+  }
+
+  /** Input that never ends must notice when the program after a pipe is gone. */
+  private static boolean isOutputClosed() {
+    return System.out.checkError();
+  }
+
+  /**
+   * The file or topic of --predictions, for answers that come one by one.
+   *
+   * @param key of a topic's records
+   */
+  private Writer openOutput(String key) throws IOException, InterruptedException {
+    if (isTopic(predictions)) {
+      return new TopicWriter(topic("--predictions", predictions), key, err);
+    }
+    return file.isPresent() ? Files.newBufferedWriter(file.get()) : Writer.nullWriter();
   }
 
   private static void checkNotOverwritten(String option, Path output, Path input)
@@ -162,29 +245,148 @@ public final class PredictCommand extends Subcommand {
     }
   }
 
+  private Optional<Path> trainedOn() {
+    return partner.flatMap(store -> store.home().data());
+  }
+
+  /**
+   * @param folder may have a data.yaml
+   */
+  private RecordPredictor records(CurrentModel model, Path folder, String source) {
+    int window = Math.max(1, model.model().window());
+    TableOptions options =
+        UserError.reading(() -> TableOptions.toPredict(folder, window, trainedOn()));
+    return new RecordPredictor(model, options, source, counts, err);
+  }
+
+  private void answerTopic() throws Exception {
+    OwnTopic input = topic("--data", data);
+    if (!isTopic(predictions) || !regions.isEmpty()) {
+      throw UserError.badInput(
+          "A topic takes no --region, and needs a second topic for its answers, such as"
+              + " --predictions %s-predictions.",
+          data);
+    }
+    try (StopSignal stop = new StopSignal(() -> {}, STOP_SECONDS);
+        CurrentModel model = readModel()) {
+      TopicPrediction prediction =
+          new TopicPrediction(
+              records(model, Path.of(""), "The topic " + input.name()),
+              input,
+              topic("--predictions", predictions));
+      try (var _ = openPort(true, Optional.of(model))) {
+        prediction.run(stop);
+      }
+      err.println(counts.summary());
+    }
+  }
+
   private void answerData() throws Exception {
-    if (VideoSource.isMeant(data.toString())) {
+    if (VideoSource.isMeant(data)) {
       throw UserError.badInput("--data takes tables and images; name a video with --video.");
     }
-    checkNotOverwritten("--predictions", predictions, data);
+    Path path = Path.of(data);
+    checkNotOverwritten("--predictions", file.orElse(null), path);
     Map<String, Box> named = Regions.parse(regions);
-    ModelCard card = readModel();
-    PredictionReport prediction =
-        new PredictionReport(card, data, partner.flatMap(store -> store.home().data()), named);
-    if (predictions == null) {
-      prediction.write(out, json);
-    } else {
-      UserError.writing(
-          "The predictions",
-          predictions,
-          part -> {
-            try (Writer file = Files.newBufferedWriter(part)) {
-              prediction.write(file, json).print(out);
-            }
-          });
-      out.printf("%s has all answers.%n", predictions);
+    boolean isPipe = Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
+    try (CurrentModel model = readModel()) {
+      if (!isPipe && !data.equals("-")) {
+        answerFiles(model, path, named);
+        return;
+      }
+      // Unlike a file's channel, this stream does not try to seek.
+      InputStream in = new BufferedInputStream(isPipe ? new FileInputStream(data) : System.in);
+      PipePrediction pipe = new PipePrediction(records(model, Path.of(""), "The input"), in);
+      boolean takesRows = model.model().window() > 0;
+      if (takesRows && named.isEmpty() && !pipe.isDocument()) {
+        answerPipe(model, pipe);
+      } else {
+        answerFiles(model, spool(in, takesRows), named);
+      }
     }
+  }
 
-    prediction.notes(card.accuracy()).forEach(err::println);
+  private void answerPipe(CurrentModel model, PipePrediction pipe) throws Exception {
+    // A signal may come while the input is silent, so it prints the summary itself.
+    try (var _ = new StopSignal(() -> err.println(counts.summary()), 0);
+        var _ = openPort(false, Optional.of(model));
+        Writer target = openOutput("input")) {
+      pipe.run(predictions == null ? out : target, json, true, PredictCommand::isOutputClosed);
+    }
+    err.println(counts.summary());
+    failed = counts.areAllUnanswered();
+  }
+
+  /** Readers of files pass over them several times. Only the owner can read the directory. */
+  private static Path spool(InputStream in, boolean isTable) throws IOException {
+    byte[] bytes = in.readAllBytes();
+    boolean isJson = bytes.length > 0 && (bytes[0] == '[' || bytes[0] == '{');
+    Path directory = Files.createTempDirectory("coppice");
+    Path copy = directory.resolve(!isTable ? "stdin" : isJson ? "stdin.json" : "stdin.csv");
+    directory.toFile().deleteOnExit();
+    copy.toFile().deleteOnExit();
+    return Files.write(copy, bytes);
+  }
+
+  private void answerFiles(CurrentModel model, Path path, Map<String, Box> named)
+      throws IOException {
+    if (isTopic(predictions)) {
+      throw UserError.badInput(
+          "Only a topic, a video or lines on standard input (--data -) can be answered in a topic.");
+    }
+    PredictionReport report;
+    try {
+      report = new PredictionReport(model.card(), path, trainedOn(), named);
+    } catch (UserError unreadable) {
+      if (!named.isEmpty() || !answerLines(model, path)) {
+        throw unreadable;
+      }
+      return;
+    }
+    write(
+        target -> {
+          TextTable first = report.write(target, json);
+          file.ifPresent(_ -> first.print(out));
+        });
+    report.notes(model.card().accuracy()).forEach(err::println);
+  }
+
+  /** One broken record must not stop the others. Returns false if the whole file is unfit. */
+  private boolean answerLines(CurrentModel model, Path path) throws IOException {
+    if (model.model().window() == 0 || !Files.isRegularFile(path) || !Files.isReadable(path)) {
+      return false;
+    }
+    RecordPredictor records = records(model, path.toAbsolutePath().getParent(), path.toString());
+    try (InputStream start = new BufferedInputStream(DataFiles.open(path));
+        InputStream in = new BufferedInputStream(DataFiles.open(path))) {
+      if (!new PipePrediction(records, start).fitsModel()) {
+        return false;
+      }
+      write(target -> new PipePrediction(records, in).run(target, json, false, () -> false));
+    }
+    err.println(counts.summary());
+    failed = counts.areAllUnanswered();
+    return true;
+  }
+
+  private interface Answers {
+    void writeTo(Writer target) throws IOException;
+  }
+
+  /** Writes to standard output, or to the file of --predictions completely or not at all. */
+  private void write(Answers answers) throws IOException {
+    if (file.isEmpty()) {
+      answers.writeTo(out);
+      return;
+    }
+    UserError.writing(
+        "The predictions",
+        file.get(),
+        part -> {
+          try (Writer target = Files.newBufferedWriter(part)) {
+            answers.writeTo(target);
+          }
+        });
+    out.printf("%s has all answers.%n", predictions);
   }
 }

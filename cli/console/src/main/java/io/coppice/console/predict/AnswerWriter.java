@@ -3,6 +3,7 @@ package io.coppice.console.predict;
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.coppice.console.predict.RecordPredictor.Answer;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.run.user.Csv;
@@ -15,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 
 /** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
 final class AnswerWriter {
@@ -72,15 +74,56 @@ final class AnswerWriter {
    */
   List<String> write(List<?> keys, Prediction prediction) throws IOException {
     List<Object> cells = new ArrayList<>(keys);
-    if (prediction.value() != null) {
-      cells.add(prediction.value().floatValue());
-    } else {
-      cells.add(prediction.label());
-      prediction.probabilities().values().forEach(p -> cells.add(rounded(p)));
-    }
+    cells.add(predicted(prediction));
+    prediction.probabilities().values().forEach(p -> cells.add(rounded(p)));
     cells.addAll(Collections.nCopies(titles.size() - 1 - cells.size(), null));
     cells.add(warning(prediction));
     return write(cells);
+  }
+
+  private static Object predicted(Prediction prediction) {
+    return prediction.value() != null ? prediction.value().floatValue() : prediction.label();
+  }
+
+  /**
+   * The cells of the answer to a record of a stream, by their titles.
+   *
+   * @param place says which record it is
+   */
+  static Map<String, Object> row(
+      Map<String, ?> place, Answer answer, DataSpec model, Optional<String> name) {
+    Prediction prediction = answer.prediction();
+    Map<String, Object> own = new LinkedHashMap<>();
+    own.put("predicted", predicted(prediction));
+    model.classes().forEach(c -> own.put("p_" + c, rounded(prediction.probabilities().get(c))));
+    own.put("warning", warning(prediction));
+    name.ifPresent(text -> own.put("model", text));
+    Map<String, Object> row = new LinkedHashMap<>(place);
+    answer
+        .copied()
+        .forEach(
+            (title, value) -> {
+              while (own.containsKey(title) || row.containsKey(title)) {
+                title = "input_" + title;
+              }
+              row.put(title, value);
+            });
+    row.putAll(own);
+    return row;
+  }
+
+  static byte[] json(Map<String, ?> row) throws IOException {
+    return JSON.writeValueAsBytes(row);
+  }
+
+  /** Writes cells by their titles, and returns the title of one that CSV has no column for. */
+  Optional<String> write(Map<String, ?> row) throws IOException {
+    if (isJson) {
+      out.write(JSON.writeValueAsString(row) + "\n");
+      return Optional.empty();
+    }
+    write(titles.stream().map(row::get).toList());
+    return row.keySet().stream().filter(title -> !titles.contains(title)).findFirst();
   }
 
   static BigDecimal rounded(Double probability) {
@@ -97,7 +140,7 @@ final class AnswerWriter {
     if (isJson) {
       Map<String, Object> row = new LinkedHashMap<>();
       cells.forEach(cell -> row.put(titles.get(row.size()), cell));
-      out.write(JSON.writeValueAsString(row) + "\n");
+      write(row);
     } else {
       out.write(Csv.line(texts));
     }

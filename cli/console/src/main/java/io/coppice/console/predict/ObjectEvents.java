@@ -1,6 +1,8 @@
 package io.coppice.console.predict;
 
+import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
+import io.coppice.learning.predict.Model;
 import io.coppice.learning.predict.ObjectTracker;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.learning.predict.TrackCrops;
@@ -41,8 +43,13 @@ final class ObjectEvents {
     this.crops = crops;
   }
 
+  void use(Model model) {
+    tracker.use(model);
+  }
+
   /** The objects that a frame shows, without those that are background. */
-  List<TrackedObject> next(Frame frame, long millis, Consumer<String> events) throws IOException {
+  List<TrackedObject> next(Frame frame, long millis, Consumer<VideoEvent> events)
+      throws IOException {
     List<TrackedObject> objects = tracker.next(frame, millis);
     if (crops.isPresent()) {
       crops.get().add(frame, millis, objects);
@@ -54,8 +61,8 @@ final class ObjectEvents {
     if (isBlind != isBlindShown) {
       events.accept(
           isBlind
-              ? "(no answer: the picture is black, or keeps changing)"
-              : "(the picture is back)");
+              ? new VideoEvent("no picture", "(no answer: the picture is black, or keeps changing)")
+              : new VideoEvent("picture", "(the picture is back)"));
       isBlindShown = isBlind;
     }
     return objects.stream()
@@ -63,7 +70,7 @@ final class ObjectEvents {
         .toList();
   }
 
-  private void tell(TrackedObject object, Consumer<String> events) {
+  private void tell(TrackedObject object, Consumer<VideoEvent> events) {
     ignored.set(object.track(), object.state() == State.IGNORED);
     String label = object.prediction().label();
     String what =
@@ -78,9 +85,16 @@ final class ObjectEvents {
     }
     appeared += object.state() == State.APPEARS ? 1 : 0;
     shown.compute(object.track(), (_, _) -> object.state() == State.LEAVES ? null : label);
-    events.accept(
+    Box box = object.box();
+    String text =
         "track %d %s  %sat %s"
-            .formatted(object.track(), what, name(object.prediction(), "  "), object.box()));
+            .formatted(object.track(), what, name(object.prediction(), "  "), box);
+    events.accept(
+        new VideoEvent(object.state() == State.MOVES ? "changes" : what, text)
+            .with("track", object.track())
+            .with("class", label)
+            .with("probability", AnswerWriter.rounded(probability(object.prediction())))
+            .with("box", List.of(box.left(), box.top(), box.right(), box.bottom())));
   }
 
   /** Class and probability, as far as there are any, each followed by the separator. */
@@ -95,7 +109,7 @@ final class ObjectEvents {
   }
 
   /** Lets all objects leave, because the video has ended or broken off. */
-  void end(Consumer<String> events) throws IOException {
+  void end(Consumer<VideoEvent> events) throws IOException {
     tracker.end().forEach(object -> tell(object, events));
     if (crops.isPresent()) {
       crops.get().close();

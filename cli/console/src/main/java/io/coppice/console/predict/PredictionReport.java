@@ -1,12 +1,11 @@
 package io.coppice.console.predict;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.table.Drift;
 import io.coppice.learning.data.table.NewRows;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.predict.Model;
@@ -18,7 +17,6 @@ import io.coppice.run.user.TextTable;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.io.Writer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
@@ -36,6 +33,7 @@ import java.util.stream.IntStream;
 public final class PredictionReport {
 
   private static final int SHOWN = 10;
+  private static final Prediction LEFT_OUT = Prediction.none("empty or unreadable");
 
   private final DataSpec model;
   private final Dataset data;
@@ -47,7 +45,7 @@ public final class PredictionReport {
   private final BitSet answered = new BitSet();
 
   /**
-   * @param path a file or a directory; {@code -} for standard input
+   * @param path a file or a directory
    * @param trainedOn the owner's training data, if they are known
    * @param regions of each image, by name; none for whole images
    * @throws UserError if the data cannot be read, or do not fit the model
@@ -58,11 +56,9 @@ public final class PredictionReport {
     model = card.model().data();
     hasRegions = !regions.isEmpty();
     try (Model opened = card.open()) {
-      Function<Path, Dataset> reader =
-          file ->
-              UserError.reading(
-                  "--data", () -> Datasets.openToPredict(file, opened.window(), trainedOn));
-      Dataset whole = path.toString().equals("-") ? readStandardInput(reader) : reader.apply(path);
+      Dataset whole =
+          UserError.reading(
+              "--data", () -> Datasets.openToPredict(path, opened.window(), trainedOn));
       data =
           hasRegions
               ? UserError.reading(
@@ -102,23 +98,6 @@ public final class PredictionReport {
     return notes;
   }
 
-  /**
-   * Readers pass over their input several times, so it goes to a directory that only its owner can
-   * read.
-   */
-  private Dataset readStandardInput(Function<Path, Dataset> reader) throws IOException {
-    byte[] bytes = System.in.readAllBytes();
-    boolean isJson =
-        new String(bytes, 0, Math.min(bytes.length, 100), UTF_8).matches("(?s)[\\s\\[]*\\{.*");
-    Path directory = Files.createTempDirectory("coppice");
-    Path file =
-        directory.resolve(
-            model.columns().isEmpty() ? "stdin" : isJson ? "stdin.jsonl" : "stdin.csv");
-    directory.toFile().deleteOnExit();
-    file.toFile().deleteOnExit();
-    return reader.apply(Files.write(file, bytes));
-  }
-
   /** Writes all answers, and returns the first ones as a table for people. */
   public TextTable write(Writer out, boolean isJson) throws IOException {
     boolean areImages = data.samples().areImages();
@@ -139,7 +118,7 @@ public final class PredictionReport {
     for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
       List<String> cells;
       if (leftOut.get(row)) {
-        cells = writer.write(List.of(row + 1), Prediction.none("empty or unreadable"));
+        cells = writer.write(List.of(row + 1), LEFT_OUT);
       } else {
         int i = next++;
         List<Object> keys = new ArrayList<>();
@@ -167,18 +146,13 @@ public final class PredictionReport {
    */
   public List<String> notes(OptionalDouble tested) {
     List<String> notes =
-        new ArrayList<>((data.size() < NewRows.LEAST_FOR_DRIFT ? data : answers.inputs()).notes());
+        new ArrayList<>((data.size() < Drift.LEAST_SAMPLES ? data : answers.inputs()).notes());
     rows.ifPresent(table -> notes.addAll(table.notes()));
     notes.addAll(aboutPictures);
-    notes.add(
-        "Answered: %s of %s, %s of them with a warning."
-            .formatted(
-                Figures.count(answered.cardinality()),
-                Figures.count((long) data.size() + data.leftOutRows().cardinality()),
-                Figures.count(
-                    answered.stream()
-                        .filter(i -> !predicted.get(i).warnings().isEmpty())
-                        .count())));
+    AnswerCounts counts = new AnswerCounts();
+    IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(counts::add);
+    data.leftOutRows().stream().forEach(_ -> counts.add(LEFT_OUT));
+    notes.add(counts.summary());
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
       notes.add(

@@ -1,6 +1,5 @@
 package io.coppice.console.predict;
 
-import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.run.user.Figures;
@@ -13,6 +12,7 @@ final class RegionAnswer {
   /** A number changes with nearly every frame, so it is shown only this often. */
   private static final long NUMBER_MILLIS = 1000;
 
+  private final String name;
   private final String prefix;
   private final Smoothing smoothing = new Smoothing();
   private String shown;
@@ -23,32 +23,38 @@ final class RegionAnswer {
    * @param name empty for the whole frame
    */
   RegionAnswer(String name) {
+    this.name = name;
     prefix = name.isEmpty() ? "" : PlainText.line(name) + ": ";
   }
 
   /**
    * Counts a frame.
    *
-   * @param changes gets a line if the answer has changed
+   * @param changes gets an event if the answer has changed
    * @return the smoothed answer: a class, a number, or null for none
    */
-  Object add(long millis, Prediction prediction, Consumer<String> changes) {
+  Object add(long millis, Prediction prediction, Consumer<VideoEvent> changes) {
     Prediction winner = smoothing.add(millis, prediction);
     probability = winner.label() == null || winner.isUnknown() ? null : smoothing.mean();
     if (winner.value() == null) {
-      show(millis, winner.isAnswered() ? PlainText.line(winner.label()) : "(no answer)", changes);
+      String text = winner.isAnswered() ? PlainText.line(winner.label()) : "(no answer)";
+      show(millis, text, winner.label(), changes);
       return winner.label();
     }
     if (shown == null || Math.abs(millis - shownAt) >= NUMBER_MILLIS) {
-      show(millis, Notation.plain(Moments.rounded(smoothing.mean(), 3)), changes);
+      show(millis, Notation.plain(smoothing.mean(), 3), (float) smoothing.mean(), changes);
     }
     return (float) smoothing.mean();
   }
 
-  private void show(long millis, String answer, Consumer<String> changes) {
+  private void show(long millis, String answer, Object value, Consumer<VideoEvent> changes) {
     if (!answer.equals(shown)) {
+      String text = probability == null ? "" : "  " + Figures.decimals(probability, 2);
       changes.accept(
-          prefix + answer + (probability == null ? "" : "  " + Figures.decimals(probability, 2)));
+          new VideoEvent("changes", prefix + answer + text)
+              .with("region", name.isEmpty() ? null : name)
+              .with("class", value)
+              .with("probability", AnswerWriter.rounded(probability)));
       shown = answer;
       shownAt = millis;
     }

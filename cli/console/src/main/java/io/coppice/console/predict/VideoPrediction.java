@@ -10,11 +10,11 @@ import io.coppice.learning.predict.ObjectTracker;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.learning.predict.TrackCrops;
 import io.coppice.learning.predict.TrackedObject;
-import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.io.Writer;
 import java.math.BigDecimal;
 import java.nio.file.Path;
@@ -51,8 +51,8 @@ public final class VideoPrediction implements AutoCloseable {
   /** The name of the whole frame among the regions. */
   private static final String WHOLE = "";
 
-  private final Optional<TrainedModel> trained;
-  private final Optional<Model> model;
+  private final Optional<CurrentModel> current;
+  private final AnswerCounts counts;
   private final VideoSource source;
   private final VideoOptions options;
   private final Optional<ObjectEvents> objects;
@@ -65,6 +65,7 @@ public final class VideoPrediction implements AutoCloseable {
   /** What the last frames took. The first ones wait for the compiler. */
   private final long[] nanos = new long[100];
 
+  private AnswerWriter events;
   private long frames;
   private long taken;
   private long lastMillis;
@@ -72,20 +73,21 @@ public final class VideoPrediction implements AutoCloseable {
   private boolean hasSignal;
 
   /**
-   * @param card empty only to follow objects without names
+   * @param current empty only to follow objects without names
    * @param changes gets a line whenever an answer changes, or an object appears or leaves
    * @param err gets warnings and the summary
    * @throws UserError if the model does not take images, or the crops' folder cannot be used
    */
   public VideoPrediction(
-      Optional<ModelCard> card,
+      Optional<CurrentModel> current,
       VideoSource source,
       VideoOptions options,
+      AnswerCounts counts,
       PrintWriter changes,
       PrintWriter err) {
-    this.trained = card.map(ModelCard::model);
-    trained.ifPresent(own -> UserError.reading("--video", own::imageInput));
-    this.model = card.map(ModelCard::open);
+    this.current = current;
+    this.counts = counts;
+    trained().ifPresent(own -> UserError.reading("--video", own::imageInput));
     this.source = source;
     this.options = options;
     this.changes = changes;
@@ -96,17 +98,25 @@ public final class VideoPrediction implements AutoCloseable {
     if (regions.isEmpty() && objects.isEmpty()) {
       regions.put(WHOLE, new RegionAnswer(WHOLE));
     }
-    model.ifPresent(own -> Regions.notes(options.regions(), own).forEach(err::println));
-    if (objects.isPresent() && model.filter(own -> !own.namesObjects()).isPresent()) {
+    model().ifPresent(own -> Regions.notes(options.regions(), own).forEach(err::println));
+    if (objects.isPresent() && model().filter(own -> !own.namesObjects()).isPresent()) {
       err.println(
           "The model was trained on whole photos. It sees the middle of each object; up to 25 % is cut off.");
     }
   }
 
+  private Optional<TrainedModel> trained() {
+    return current.map(own -> own.card().model());
+  }
+
+  private Optional<Model> model() {
+    return current.map(CurrentModel::model);
+  }
+
   private ObjectEvents objects() {
     ObjectTracker tracker =
         UserError.reading(
-            "--objects", () -> model.map(ObjectTracker::new).orElseGet(ObjectTracker::new));
+            "--objects", () -> model().map(ObjectTracker::new).orElseGet(ObjectTracker::new));
     Optional<Path> folder = options.crops();
     try {
       return new ObjectEvents(
@@ -123,12 +133,15 @@ public final class VideoPrediction implements AutoCloseable {
    * Predicts until a file ends or the user stops. A live source is opened again and again.
    *
    * @param rows gets the answer to every frame at once, as CSV or JSON lines
+   * @param topic gets each event as a line of JSON
    * @param silence after which a live source counts as broken
    * @throws UserError if ffmpeg is missing, or the source does not give a first frame
    */
-  public void run(Writer rows, boolean isJson, Duration silence, BooleanSupplier isStopped)
+  public void run(
+      Writer rows, boolean isJson, Writer topic, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     AnswerWriter writer = writer(rows, isJson);
+    events = new AnswerWriter(topic, true, List.of());
     long start = System.nanoTime();
     do {
       Optional<String> problem = watch(writer, rows, silence, isStopped);
@@ -150,7 +163,7 @@ public final class VideoPrediction implements AutoCloseable {
       AnswerWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     Optional<ImageInput> input =
-        trained.filter(_ -> options.needsOnlyInput()).map(TrainedModel::imageInput);
+        trained().filter(_ -> options.needsOnlyInput()).map(TrainedModel::imageInput);
     try (Ffmpeg video = new Ffmpeg(source, input)) {
       long before = frames;
       long heard = System.nanoTime();
@@ -185,7 +198,9 @@ public final class VideoPrediction implements AutoCloseable {
     if (source.isLive() && hasSignal) {
       hasSignal = false;
       regions.values().forEach(RegionAnswer::forget);
-      changes.printf("%s  (no signal)%n", time(System.currentTimeMillis()));
+      lastMillis = System.currentTimeMillis();
+      show(new VideoEvent("no signal", "(no signal)"));
+      counts.setFault(Optional.of("No signal from " + source.name() + "."));
       err.printf("Lost %s (%s). Opening it again until it is back.%n", source.name(), why);
     } else if (!source.isLive() && problem.isPresent()) {
       err.printf("Warning: Frames of %s may be missing or damaged (%s).%n", source.name(), why);
@@ -196,6 +211,10 @@ public final class VideoPrediction implements AutoCloseable {
     long start = System.nanoTime();
     lastMillis = millis;
     hasSignal = true;
+    counts.setFault(Optional.empty());
+    if (source.isLive() && current.isPresent() && current.get().refresh()) {
+      objects.ifPresent(own -> own.use(current.get().model()));
+    }
     List<Runnable> drawings = new ArrayList<>();
     for (String name : regions.keySet()) {
       Box box = options.regions().getOrDefault(name, frame.box());
@@ -207,7 +226,7 @@ public final class VideoPrediction implements AutoCloseable {
             ? List.<TrackedObject>of()
             : objects.get().next(frame, millis, this::show)) {
       Prediction vote = object.prediction();
-      warnIfDark(vote);
+      note(vote);
       writer.write(
           row(
               object.track(),
@@ -233,27 +252,24 @@ public final class VideoPrediction implements AutoCloseable {
 
   private void answerRegion(String name, Frame frame, Box box, AnswerWriter writer)
       throws IOException {
-    Model own = model.orElseThrow();
+    Model own = model().orElseThrow();
     Prediction prediction =
         name.equals(WHOLE)
             ? own.predict(frame)
             : UserError.reading("--region " + name, () -> own.predict(frame, box));
-    warnIfDark(prediction);
+    note(prediction);
     RegionAnswer answer = regions.get(name);
     Object smoothed = answer.add(lastMillis, prediction, this::show);
     if (objects.isPresent()) {
       writer.write(row(null, name, box, smoothed, answer.probability(), prediction));
     } else {
-      writer.write(
-          name.equals(WHOLE)
-              ? Arrays.asList(frames, when(), smoothed)
-              : Arrays.asList(frames, when(), name, smoothed),
-          prediction);
+      writer.write(name.equals(WHOLE) ? cells(smoothed) : cells(name, smoothed), prediction);
     }
   }
 
   private AnswerWriter writer(Writer rows, boolean isJson) throws IOException {
     List<String> titles = new ArrayList<>(List.of("frame", source.isLive() ? "time" : "seconds"));
+    liveModel().ifPresent(_ -> titles.add("model"));
     if (objects.isPresent()) {
       titles.addAll(
           List.of("track", "left", "top", "right", "bottom", "class", "probability", "warning"));
@@ -265,16 +281,14 @@ public final class VideoPrediction implements AutoCloseable {
       return new AnswerWriter(rows, isJson, titles);
     }
     titles.add("smoothed");
-    return new AnswerWriter(rows, isJson, titles, trained.orElseThrow().data());
+    return new AnswerWriter(rows, isJson, titles, trained().orElseThrow().data());
   }
 
   /** For an object, or for a region among objects. */
   private List<Object> row(
       Integer track, String region, Box box, Object label, Double probability, Prediction doubts) {
     List<Object> cells =
-        Arrays.asList(
-            frames,
-            when(),
+        cells(
             track,
             box.left(),
             box.top(),
@@ -287,15 +301,37 @@ public final class VideoPrediction implements AutoCloseable {
     return cells.subList(0, cells.size() - (options.regions().isEmpty() ? 1 : 0));
   }
 
+  /** The first cells of each row, and then others. */
+  private List<Object> cells(Object... others) {
+    List<Object> cells = new ArrayList<>(List.of(frames, when()));
+    liveModel().ifPresent(cells::add);
+    cells.addAll(Arrays.asList(others));
+    return cells;
+  }
+
+  /** Only the model of a live source can change. */
+  private Optional<String> liveModel() {
+    return current.filter(_ -> source.isLive()).map(CurrentModel::name);
+  }
+
   private Object when() {
     return source.isLive() ? time(lastMillis) : BigDecimal.valueOf(lastMillis, 3);
   }
 
-  private void show(String change) {
-    changes.printf("%s  %s%n", time(lastMillis), change);
+  private void show(VideoEvent event) {
+    changes.printf("%s  %s%n", time(lastMillis), event.text());
+    event
+        .with(source.isLive() ? "time" : "seconds", when())
+        .with("model", current.map(CurrentModel::name).orElse(null));
+    try {
+      events.write(event.fields());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
-  private void warnIfDark(Prediction prediction) {
+  private void note(Prediction prediction) {
+    counts.add(prediction);
     if (prediction.isDark()) {
       tellOnce(
           "Warning: Some pictures are much darker than the training photos, so their answers may be wrong.");
@@ -303,7 +339,7 @@ public final class VideoPrediction implements AutoCloseable {
   }
 
   private void noteCutOff(double proportions) {
-    double share = model.orElseThrow().cutOff(proportions);
+    double share = model().orElseThrow().cutOff(proportions);
     if (share > Regions.NEGLIGIBLE) {
       tellOnce(
           Regions.cutOff("each frame", share)
@@ -346,7 +382,6 @@ public final class VideoPrediction implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    model.ifPresent(Model::close);
     if (annotated.isPresent()) {
       annotated.get().close();
     }

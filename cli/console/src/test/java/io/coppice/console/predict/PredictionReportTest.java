@@ -1,6 +1,5 @@
 package io.coppice.console.predict;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,14 +13,11 @@ import io.coppice.learning.nn.Loss;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.UserError;
 import java.awt.image.BufferedImage;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import javax.imageio.ImageIO;
@@ -81,10 +77,10 @@ class PredictionReportTest {
             "2,\"a,b\",,,,empty",
             "3,,,,,empty or unreadable",
             "4,123456789012,ill,1.0000,0.0000,crp is far from the training data",
-            "5,9,ill,0.5000,0.5000,crp is not a number; oxygen has an unknown word",
+            "5,9,ill,0.5000,0.5000,crp is not a number; oxygen has an unknown category",
             "6,,,,,empty or unreadable");
     assertThat(prediction.notes(OptionalDouble.empty()))
-        .contains("Answered: 3 of 6, 2 of them with a warning.")
+        .anyMatch(note -> note.startsWith("Answered: 3 of 6, 2 of them with a warning."))
         .noneMatch(note -> note.contains("mean"));
   }
 
@@ -98,29 +94,6 @@ class PredictionReportTest {
                 false))
         .endsWith(
             "1,'-1+A1,\"'=HYPERLINK(\"\"x\"\")\",0.7311,0.2689,", "2,-1.5E-7,a;'@b,0.2689,0.7311,");
-  }
-
-  @Test
-  void standardInputIsReadWithTheGapsOfTheTrainingData() throws IOException {
-    Files.writeString(directory.resolve("data.yaml"), "gaps: [-99]\nignore: [ward]");
-    InputStream before = System.in;
-    System.setIn(
-        new ByteArrayInputStream(
-            "{\"warning\":\"x\",\"crp\":-99,\"oxygen\":\"mask\"}".getBytes(UTF_8)));
-    try {
-      assertThat(
-              lines(
-                  new PredictionReport(
-                      ModelCard.of(model(TABLE, 4, 1, 1)),
-                      Path.of("-"),
-                      Optional.of(directory),
-                      Map.of()),
-                  true))
-          .containsExactly(
-              "{\"row\":1,\"input_warning\":\"x\",\"predicted\":\"ill\",\"p_ill\":0.5000,\"p_well\":0.5000,\"warning\":null}");
-    } finally {
-      System.setIn(before);
-    }
   }
 
   @Test

@@ -56,6 +56,7 @@ class VideoPredictionTest {
   private final StringWriter changes = new StringWriter();
   private final StringWriter err = new StringWriter();
   private final StringWriter rows = new StringWriter();
+  private final StringWriter events = new StringWriter();
   private volatile boolean isStopped;
 
   @BeforeAll
@@ -106,12 +107,13 @@ class VideoPredictionTest {
     VideoSource source = VideoSource.of(given.toString(), "Linux");
     try (VideoPrediction video =
         new VideoPrediction(
-            Optional.of(ModelCard.of(model(data))),
+            Optional.of(new CurrentModel(ModelCard.of(model(data)))),
             source,
             new VideoOptions(Map.of(), false, Optional.empty(), Optional.empty()),
+            new AnswerCounts(),
             new PrintWriter(changes),
             new PrintWriter(err))) {
-      video.run(rows, false, Duration.ofSeconds(5), () -> isStopped);
+      video.run(rows, false, events, Duration.ofSeconds(5), () -> isStopped);
     }
     return null;
   }
@@ -123,6 +125,10 @@ class VideoPredictionTest {
     assertThat(changes.toString().lines())
         .containsExactly(
             "0:00:00.000  red  1.00", "0:00:01.300  blue  0.80", "0:00:02.300  (no answer)");
+    assertThat(events.toString().lines())
+        .hasSize(3)
+        .contains(
+            "{\"event\":\"changes\",\"class\":\"blue\",\"probability\":0.8000,\"seconds\":1.300,\"model\":\"any@0\"}");
     assertThat(rows.toString().lines())
         .hasSize(30)
         .startsWith("frame,seconds,smoothed,predicted,p_red,p_green,p_blue,warning")
