@@ -69,7 +69,7 @@ class BadInputTest {
       textBlock =
           """
           --data          | TMP/none        | --data: There is no file or directory TMP/none.
-          --data          | TMP/file        | --data: TMP/file must end in .csv, .tsv, .txt, .xlsx, .json, .parquet or .npz.
+          --data          | TMP/file        | --data: TMP/file must end in .csv, .tsv, .txt, .xlsx, .json, .jsonl, .avro, .parquet or .npz.
           --data          | TMP/truncated   | --data: TMP/truncated/train-images-idx3-ubyte is shorter than its header says: 47040 bytes.
           --data          | TMP             | --data: TMP has several files that may be tables: empty.json, free.json, unclosed.json; name one of them.
           --model         | resnet          | --model is resnet; it must be one of conv2, conv4, dscnn, lenet5, logistic, mlp, resnet18, shallow, tabular, vgg11, mobilenet.

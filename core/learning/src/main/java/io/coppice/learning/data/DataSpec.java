@@ -60,6 +60,9 @@ public record DataSpec(
     @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
     Optional<Target> target) {
 
+  /** A message shortens a longer list. */
+  public static final int MOST_LISTED = 12;
+
   /** Usual limit for the share of unusable samples. */
   public static final double USUAL_LEFT_OUT = 0.05;
 
@@ -337,7 +340,7 @@ public record DataSpec(
 
   /** Names for a message; only the first of many. */
   public static String listed(List<String> names) {
-    return names.size() <= 12
+    return names.size() <= MOST_LISTED
         ? String.join(", ", names)
         : String.join(", ", names.subList(0, 10)) + " and " + (names.size() - 10) + " more";
   }

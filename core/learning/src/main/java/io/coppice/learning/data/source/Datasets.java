@@ -88,8 +88,8 @@ public final class Datasets {
    * are:
    *
    * <ul>
-   *   <li>tables (text, Excel, JSON, Parquet): a file, or a directory of files; those with "test"
-   *       in their names are the test data
+   *   <li>tables (text, Excel, JSON, Avro, Parquet): a file, or a directory of files or partitions;
+   *       those with "test" in their names are the test data
    *   <li>arrays of NumPy: an {@code .npz} file, or a directory of {@code .npy} files
    *   <li>images: a directory with a directory per class, or with two such directories, {@code
    *       train} and {@code test}

@@ -53,13 +53,13 @@ final class Formats {
       return ofFile(path, optionsIn);
     }
     if (!Files.isDirectory(path)) {
-      throw new DataFormatException("There is no file or directory " + path + ".");
+      throw DataFormatException.missing(path.toString(), "file or directory");
     }
     return PublishedData.find(path).orElseGet(() -> ofDirectory(path, optionsIn));
   }
 
   static boolean isTable(Path file) {
-    return ending(file).matches(TABLES + "|" + OTHER_TABLES + "|parquet|xls");
+    return ending(file).matches(TABLES + "|" + OTHER_TABLES + "|parquet|avro|xls");
   }
 
   private static DataSource ofFile(Path file, Function<Path, TableOptions> optionsIn) {
@@ -74,7 +74,8 @@ final class Formats {
           throw new DataFormatException("Unpack %s first, and name its folder.", file);
       default ->
           throw new DataFormatException(
-              "%s must end in .csv, .tsv, .txt, .xlsx, .json, .parquet or .npz.", file);
+              "%s must end in .csv, .tsv, .txt, .xlsx, .json, .jsonl, .avro, .parquet or .npz.",
+              file);
     };
   }
 
@@ -107,6 +108,10 @@ final class Formats {
     List<DataSource> found = new ArrayList<>();
     byName(ending(children, TABLES), tables, found);
     byName(ending(children, "parquet"), tables, found);
+    byName(
+        children.stream().filter(child -> !SinkFiles.at(child).isEmpty()).toList(),
+        entries -> tables.apply(entries.stream().flatMap(e -> SinkFiles.at(e).stream()).toList()),
+        found);
     if (archives.size() == 1) {
       found.add(NumpyReader.of(NumpyArrays.in(archives.getFirst())));
     } else {
@@ -127,7 +132,10 @@ final class Formats {
       List<Path> children,
       ImageFolders images,
       Function<Path, TableOptions> optionsIn) {
-    List<Path> folders = children.stream().filter(Files::isDirectory).toList();
+    List<Path> folders =
+        children.stream()
+            .filter(child -> Files.isDirectory(child) && !SinkFiles.hasNoRows(child))
+            .toList();
     if (images.haveImages() && !(folders.size() == 1 && hasTable(folders.getFirst()))) {
       return images.source();
     }
@@ -148,12 +156,12 @@ final class Formats {
     }
     if (folders.stream().anyMatch(Formats::hasTable)) {
       throw new DataFormatException(
-          "%s has tables in several folders; put their rows into one table, with a column for the"
-              + " class.",
+          "%s has tables in several folders; name one of them, or put their rows into one table,"
+              + " with a column for the class.",
           directory);
     }
     throw new DataFormatException(
-        "%s has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a"
+        "%s has no data; Coppice reads .csv, .xlsx, .json, .avro, .parquet, .npz and .npy files, a"
             + " directory of images per class, boxes in YOLO, COCO or Pascal VOC format, and the files of MNIST and CIFAR-10.",
         directory);
   }
@@ -164,7 +172,9 @@ final class Formats {
   }
 
   private static boolean hasTable(Path folder) {
-    return !ending(DataFiles.children(folder), TABLES + "|parquet").isEmpty();
+    List<Path> children = DataFiles.children(folder);
+    return !ending(children, TABLES + "|parquet").isEmpty()
+        || children.stream().anyMatch(child -> !SinkFiles.at(child).isEmpty());
   }
 
   private static DataSource whole(Supplier<Dataset> everything) {
@@ -211,7 +221,7 @@ final class Formats {
   }
 
   static List<Path> named(List<Path> entries, String words) {
-    String form = "(?i)(.*[-_. ])?(" + words + ")([-_. 0-9].*)?";
+    String form = "(?i)([^=]*[-_. ])?(" + words + ")([-+_. 0-9][^=]*)?";
     return entries.stream().filter(entry -> entry.getFileName().toString().matches(form)).toList();
   }
 
@@ -222,7 +232,7 @@ final class Formats {
   }
 
   /** A file's ending in lower case; {@code .gz} does not count. */
-  private static String ending(Path file) {
+  static String ending(Path file) {
     String name = file.getFileName().toString().toLowerCase(Locale.ROOT).replaceFirst("\\.gz$", "");
     return name.substring(name.lastIndexOf('.') + 1);
   }

@@ -1,17 +1,29 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.data.DataFormatException;
+import java.io.EOFException;
+import java.io.FileNotFoundException;
+import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Conversion;
 import org.apache.avro.Conversions;
 import org.apache.avro.Schema;
 import org.apache.avro.data.TimeConversions;
+import org.apache.avro.file.DataFileReader;
 import org.apache.avro.generic.GenericData;
+import org.apache.avro.generic.GenericDatumReader;
 import org.apache.avro.generic.GenericFixed;
 import org.apache.avro.generic.GenericRecord;
 
@@ -39,6 +51,50 @@ public final class AvroRows {
   }
 
   private AvroRows() {}
+
+  /** The columns of a container file, in the order of their first occurrence. */
+  static List<String> columns(Path file) {
+    Set<String> columns = new LinkedHashSet<>();
+    forEach(file, row -> columns.addAll(row.keySet()));
+    return List.copyOf(columns);
+  }
+
+  /** Adds the records of a container file to a table. */
+  static void read(Path file, List<String> columns, Table table) {
+    table.begin(file, file + ": row ", columns);
+    int before = table.rows();
+    forEach(
+        file,
+        row -> {
+          for (int c = 0; c < columns.size(); c++) {
+            table.add(c, row.get(columns.get(c)));
+          }
+          table.endRow(table.rows() - before + 1L);
+        });
+  }
+
+  private static void forEach(Path file, Consumer<Map<String, Object>> action) {
+    try (DataFileReader<Object> records =
+        new DataFileReader<>(file.toFile(), new GenericDatumReader<>())) {
+      for (Object found : records) {
+        if (found instanceof GenericRecord row) {
+          action.accept(cells(row));
+        } else if (found != null) { // null is a tombstone
+          throw new DataFormatException("%s is not a table: it must hold Avro records.", file);
+        }
+      }
+      if (records.previousSync() < Files.size(file)) { // the library just stops there
+        throw new EOFException();
+      }
+    } catch (EOFException | FileNotFoundException e) {
+      throw DataFormatException.unreadable(file.toString(), e);
+    } catch (IOException | AvroRuntimeException | NoClassDefFoundError e) {
+      throw new DataFormatException(
+          e,
+          "%s is damaged, or uses an Avro codec other than deflate, snappy, zstandard or bzip2.",
+          file);
+    }
+  }
 
   /**
    * The cells of a record by column. Nested fields are called {@code user.age}. A cell is a Number,

@@ -34,6 +34,13 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   private static final int MOST_KEYS = 16_384;
 
   static JsonRows open(Path file) throws IOException {
+    return open(file, true);
+  }
+
+  /**
+   * @param isAlone false for one of several files, which may well hold a single record
+   */
+  static JsonRows open(Path file, boolean isAlone) throws IOException {
     Set<String> keys = new LinkedHashSet<>();
     int count = 0;
     boolean hasGroups = false;
@@ -47,7 +54,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
         }
       }
     }
-    if (count == 1 && hasGroups) {
+    if (count == 1 && hasGroups && isAlone) {
       throw new DataFormatException(
           "%s holds a single object; it must hold a list with an object for each row.", file);
     }
@@ -71,6 +78,8 @@ record JsonRows(Path file, List<String> keys) implements Lines {
         MAPPER.readerFor(JsonNode.class).readValues(DataFiles.open(file));
     return StreamSupport.stream(
             Spliterators.spliteratorUnknownSize(values, Spliterator.ORDERED), false)
+        .map(ConnectEnvelope::unwrap)
+        .filter(row -> !row.isNull()) // a tombstone
         .map(
             row -> {
               if (row instanceof ObjectNode object) {

@@ -412,7 +412,7 @@ record TableLayout(
           doubt.text(),
           Notation.plain(Notation.POINT.number(doubt.text())),
           Notation.plain(Notation.COMMA.number(doubt.text())),
-          file.resolveSibling(TableOptions.FILE));
+          options.fileFor(file));
     }
 
     private List<String> names(int line) {

@@ -108,6 +108,17 @@ public record TableOptions(
     return items == null ? List.of() : items.stream().filter(Objects::nonNull).toList();
   }
 
+  /** A file's path from the directory of these options. */
+  Path relative(Path table) {
+    Path own = mapping.file().toAbsolutePath().getParent().relativize(table.toAbsolutePath());
+    return own.startsWith("..") ? table.getFileName() : own;
+  }
+
+  /** Where the options of a table's file belong: beside it, or above its partition folders. */
+  Path fileFor(Path table) {
+    return relative(table).getNameCount() > 1 ? mapping.file() : table.resolveSibling(FILE);
+  }
+
   Optional<Notation> notation() {
     return decimal.map(mark -> mark.equals(".") ? Notation.POINT : Notation.COMMA);
   }

@@ -9,14 +9,26 @@ import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Reads tables from text, Excel, JSON and {@linkplain ParquetReader Parquet}. {@link TableLayout}
- * finds out how a file is written.
+ * Reads tables from text, Excel, JSON, Avro and {@linkplain ParquetReader Parquet}. {@link
+ * TableLayout} finds out how a file is written.
  */
 public final class TableReader {
+
+  private static final String JSON = "(?i).*\\.(json|jsonl|ndjson)(\\.gz)?";
+  private static final String AVRO = "(?i).*\\.avro";
+
+  /** Spark moves a column into the names of folders, such as {@code ward=east}. */
+  private static final Pattern FOLDER_KEY = Pattern.compile("([\\w.-]+)=[^/]*/");
+
+  /** Sink connectors name folders by these, which were never columns. */
+  private static final String USUAL_KEYS = "partition|topic|year|month|day|hour|minute|date|dt";
 
   private TableReader() {}
 
@@ -27,19 +39,59 @@ public final class TableReader {
    */
   public static Table read(List<Path> files, TableOptions options, boolean mayNameImages) {
     Table table = new Table(options, mayNameImages);
+    List<String> fields = fields(files, table.notes());
     for (Path file : files) {
       if (file.toString().matches("(?i).*\\.parquet")) {
         ParquetReader.read(file, options, table);
+      } else if (file.toString().matches(AVRO)) {
+        AvroRows.read(file, fields, table);
       } else {
-        read(file, options, table);
+        read(file, fields, options, table);
       }
     }
+    List<String> unread =
+        files.stream()
+            .flatMap(file -> FOLDER_KEY.matcher(options.relative(file).toString()).results())
+            .map(folder -> folder.group(1))
+            .distinct()
+            .filter(key -> !key.matches(USUAL_KEYS) && table.any(key).isEmpty())
+            .toList();
+    table
+        .notes()
+        .warnAbout(
+            "Folder names are not read as columns, and the files themselves lack %s.", unread);
     return table;
   }
 
-  private static void read(Path file, TableOptions options, Table table) {
+  /** The fields of all JSON and Avro files. Producers omit nulls, and schemas evolve. */
+  private static List<String> fields(List<Path> files, Notes notes) {
+    List<Set<String>> byFile = new ArrayList<>();
+    for (Path file : files) {
+      try {
+        if (file.toString().matches(AVRO)) {
+          byFile.add(new LinkedHashSet<>(AvroRows.columns(file)));
+        } else if (file.toString().matches(JSON)) {
+          byFile.add(new LinkedHashSet<>(JsonRows.open(file, files.size() == 1).keys()));
+        }
+      } catch (IOException e) {
+        throw DataFormatException.unreadable(file.toString(), e);
+      }
+    }
+    byFile.removeIf(Set::isEmpty);
+    List<String> all = byFile.stream().flatMap(Set::stream).distinct().toList();
+    List<String> partial =
+        all.stream().filter(name -> !byFile.stream().allMatch(own -> own.contains(name))).toList();
+    notes.warnAbout(
+        "Some files lack these columns, so their values are treated as missing: %s.", partial);
+    return all;
+  }
+
+  private static void read(Path file, List<String> fields, TableOptions options, Table table) {
     try {
-      TableLayout layout = layout(file, options, table.notes());
+      TableLayout layout =
+          file.toString().matches(JSON)
+              ? TableLayout.of(new JsonRows(file, fields), options, table.notes())
+              : layout(file, options, table.notes());
       table.begin(file, file + ":", layout.header());
       layout.classLine().ifPresent(line -> table.classLines().add(file + ":" + line));
       List<Long> empty = new ArrayList<>();
@@ -63,9 +115,6 @@ public final class TableReader {
 
   private static TableLayout layout(Path file, TableOptions options, Notes notes)
       throws IOException {
-    if (file.toString().matches("(?i).*\\.(json|jsonl|ndjson)(\\.gz)?")) {
-      return TableLayout.of(JsonRows.open(file), options, notes);
-    }
     return ExcelSheet.isOne(file)
         ? TableLayout.of(ExcelSheet.first(file, notes), options, notes)
         : TableLayout.of(

@@ -136,7 +136,7 @@ class DatasetsTest {
         .isInstanceOf(DataFormatException.class)
         .hasMessage(
             directory
-                + " has no data; Coppice reads .csv, .xlsx, .json, .parquet, .npz and .npy files, a directory of"
+                + " has no data; Coppice reads .csv, .xlsx, .json, .avro, .parquet, .npz and .npy files, a directory of"
                 + " images per class, boxes in YOLO, COCO or Pascal VOC format, and the files of MNIST and CIFAR-10.");
     Path missing = directory.resolve("missing");
     assertThatThrownBy(() -> Datasets.open(missing, Split.TEST))

@@ -161,7 +161,7 @@ class FormatsTest {
           numpy/files/x.npy       | numpy/files/x.npy is a single array; name the directory with x.npy and y.npy.
           numpy                   | numpy has several archives, such as numpy/big-endian.npz; name one.
           parquet/hub/none        | There is no file or directory parquet/hub/none.
-          make.py                 | make.py must end in .csv, .tsv, .txt, .xlsx, .json, .parquet or .npz.
+          make.py                 | make.py must end in .csv, .tsv, .txt, .xlsx, .json, .jsonl, .avro, .parquet or .npz.
           """)
   void namesUnreadableFiles(String file, String message) {
     assertThatThrownBy(() -> Datasets.open(FILES.resolve(file), Split.TRAIN).spec())
