@@ -183,14 +183,16 @@ class OddTablesTest {
     patients(i -> i < from ? 1 : factor);
     assertThat(check())
         .contains(
-            "creatinine seems to have two units: from train.csv:" + (from + 2) + " on", direction)
-        .doesNotContain("crp seems");
+            "two units; if so, convert them: creatinine (from train.csv:" + (from + 2) + " on",
+            direction)
+        .doesNotContain("crp (from");
   }
 
   @Test
   void mixedUnitsAreNamedButTrendsAndClassesAreNoUnits() throws IOException {
     patients(i -> i % 5 == 4 ? 18 : 1);
-    assertThat(check()).contains("two units: 40 values", "(train.csv:6, train.csv:11");
+    assertThat(check())
+        .contains("two units", "creatinine (40 values", ": train.csv:6, train.csv:11");
     patients(i -> Math.exp(i / 40.0));
     assertThat(check()).doesNotContain("two units");
     patients(i -> i % 2 == 0 ? 1 : 88);
@@ -218,7 +220,7 @@ class OddTablesTest {
             check()
                 .lines()
                 .filter(line -> line.contains("survival outcome"))
-                .map(line -> line.substring(0, line.indexOf(' ')))
+                .map(line -> line.split(" ")[1])
                 .findFirst())
         .isEqualTo(Optional.ofNullable(named));
   }

@@ -1,11 +1,15 @@
 package io.coppice.consent;
 
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.data.table.TableSamples;
 import io.coppice.learning.data.table.ValueGroup;
@@ -126,7 +130,8 @@ public final class LocalDataSource implements PartnerData {
     String columns =
         data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column");
     say.accept(path + ": " + Figures.count(data.size(), "sample") + columns);
-    data.notes().forEach(say);
+    Stream<String> leaks = LabelLeaks.in(data, data.features()).stream();
+    Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
     if (ConsentStore.preprocessing(home).isFirstOpen()) { // so the schema stands for a yes
       PreprocessingText.shown(new ExpectedSchema(data)).forEach(say);
@@ -257,6 +262,7 @@ public final class LocalDataSource implements PartnerData {
   public synchronized AgentData samplesFor(RunDefinition run) {
     if (run.algorithm().trainsNetwork()) {
       SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(note -> tell(run, note));
+      tellLeaks(run, newest.train());
     }
     boolean hasNoise = run.hasDifferentialPrivacy();
     AgentData data = hasNoise ? newest : fitting(run);
@@ -265,6 +271,22 @@ public final class LocalDataSource implements PartnerData {
         data.holdOut(),
         data.initialPruning(),
         fitted -> hasNoise ? describe(data.train(), fitted) : choose(run, data.train(), fitted));
+  }
+
+  /** The run may have another label than the one that was checked when the data were read. */
+  private void tellLeaks(RunDefinition run, Dataset data) {
+    DataSpec spec = run.dataSpec();
+    Optional<String> checked = TableSamples.of(data).flatMap(TableSamples::label);
+    if (data.features().isEmpty() || checked.equals(spec.label())) {
+      return;
+    }
+    try {
+      List<String> columns = spec.columns().stream().map(Feature::name).toList();
+      LabelLeaks.in(data.labelledBy(spec.label(), spec.target()), columns)
+          .forEach(note -> tell(run, note));
+    } catch (DataFormatException _) {
+      // Only advice: with differential privacy, no row may make the agent fail.
+    }
   }
 
   private AgentData fitting(RunDefinition run) {
@@ -340,6 +362,6 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private void tell(RunDefinition run, String note) {
-    say.accept("Run " + run.id() + ": " + note);
+    say.accept(Notes.about("Run " + run.id(), note));
   }
 }

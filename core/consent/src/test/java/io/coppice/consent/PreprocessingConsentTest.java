@@ -102,6 +102,26 @@ class PreprocessingConsentTest {
     return new Site(consent, new LocalDataSource(home(name), file, said::add));
   }
 
+  @Test
+  void theOwnerReadsOfALeakOnceTheLabelIsKnown() throws IOException {
+    String rows = "1,yes,ill\n2,no,well\n".repeat(20);
+    Files.createDirectories(home("a").directory());
+    home("a").rememberLimit("8");
+    Path file = Files.writeString(directory.resolve("a.csv"), "dose,ward,label\n" + rows);
+    var _ = new LocalDataSource(home("a"), file, said::add);
+    assertThat(said).anyMatch(line -> line.matches("Warning: .*leakage.*dose.*"));
+
+    said.clear();
+    Files.writeString(file, "dose,ward,outcome\n" + rows);
+    LocalDataSource unlabelled = new LocalDataSource(home("a"), file, said::add);
+    assertThat(said).noneMatch(line -> line.contains("leakage"));
+    var _ =
+        unlabelled.samplesFor(
+            run(
+                "{label: outcome, classes: [ill, well], columns: [{kind: number, name: dose, mean: 1.5, deviation: 0.5}]}"));
+    assertThat(said).anyMatch(line -> line.matches("Warning: Run .*leakage.*just dose.*"));
+  }
+
   private RunDefinition run(String data, String privacy) throws IOException {
     Path file =
         Files.writeString(

@@ -3,7 +3,7 @@ package io.coppice.learning;
 import java.util.Arrays;
 import java.util.function.IntToDoubleFunction;
 
-/** What {@link Arrays} lacks. */
+/** What the JDK lacks for numbers. */
 public final class Numbers {
 
   private Numbers() {}
@@ -15,6 +15,12 @@ public final class Numbers {
       floats[i] = (float) values.applyAsDouble(i);
     }
     return floats;
+  }
+
+  /** A number of things, such as 1 box or 1,501 updates. */
+  public static String count(long number, String noun) {
+    String plural = noun.endsWith("x") || noun.endsWith("ss") ? "es" : "s";
+    return Preconditions.format("%,d %s%s", number, noun, number == 1 ? "" : plural);
   }
 
   /** The middle value, or the mean of the two middle ones. */

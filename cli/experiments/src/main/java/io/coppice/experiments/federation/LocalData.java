@@ -6,6 +6,7 @@ import io.coppice.host.HostServices;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.partition.PartitionFile;
@@ -273,7 +274,9 @@ public final class LocalData {
         isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).fit(test).notes().stream();
     return Stream.concat(
             Stream.concat(notes.stream(), sites.notes(run).stream()),
-            fitted.filter(note -> !notes.contains(note)).map(note -> "Test data: " + note))
+            fitted
+                .filter(note -> !notes.contains(note))
+                .map(note -> Notes.about("Test data", note)))
         .toList();
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.run.user;
 
+import io.coppice.learning.Numbers;
 import java.util.Collection;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -46,7 +47,7 @@ public final class Figures {
 
   /** A number of things, such as 1 mask or 1,501 updates. */
   public static String count(long number, String thing) {
-    return count(number) + " " + thing + (number == 1 ? "" : "s");
+    return Numbers.count(number, thing);
   }
 
   public static String decimals(double number, int decimals) {

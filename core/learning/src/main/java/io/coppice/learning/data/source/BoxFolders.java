@@ -2,6 +2,7 @@ package io.coppice.learning.data.source;
 
 import static io.coppice.learning.Preconditions.format;
 
+import io.coppice.learning.Numbers;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.Dataset;
@@ -353,7 +354,7 @@ final class BoxFolders {
     String what =
         format(
             "%s %s in %s format",
-            Tally.count(files.size(), "photo"),
+            Numbers.count(files.size(), "photo"),
             isTraining ? "for training" : "for tests",
             formatName);
     if (crops.boxes() == 0) {

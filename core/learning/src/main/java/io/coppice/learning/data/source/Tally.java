@@ -1,5 +1,6 @@
 package io.coppice.learning.data.source;
 
+import static io.coppice.learning.Numbers.count;
 import static io.coppice.learning.Preconditions.format;
 
 import java.util.ArrayList;
@@ -21,10 +22,6 @@ final class Tally {
    */
   void add(String sentence, String noun, String place) {
     places.computeIfAbsent(new Kind(sentence, noun), _ -> new ArrayList<>()).add(place);
-  }
-
-  static String count(int number, String noun) {
-    return format("%,d %s%s", number, noun, number == 1 ? "" : noun.endsWith("x") ? "es" : "s");
   }
 
   List<String> notes() {

@@ -8,9 +8,13 @@ import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.DoublePredicate;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
@@ -32,6 +36,10 @@ final class Column {
    * A value that stands for missing values is this far off, compared to the range of all others.
    */
   private static final int FAR = 3;
+
+  /** Nines, and the limits of integers as floats have them. These need not be as far off. */
+  private static final Set<Long> USUAL_CODES =
+      Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
 
   private static final int LEAST_CODES = 3;
   private static final int LEAST_DIFFERENT = 10;
@@ -58,6 +66,9 @@ final class Column {
 
   /** Null until somebody asks, because it depends on all cells. */
   private Role role;
+
+  /** Null until somebody asks, too. */
+  private Set<Float> codes;
 
   /**
    * @param keepsWords whether to know any number of words, because they may name files or people
@@ -295,21 +306,45 @@ final class Column {
     return counts.keySet().stream().filter(kind).mapToInt(counts::get).sum();
   }
 
-  /**
-   * How often a value occurs that may stand for missing values, such as -9999; 0 if it is near the
-   * others.
-   */
-  long countIfFar(double value) {
-    DoubleSummaryStatistics others =
-        IntStream.range(0, size)
-            .mapToDouble(this::number)
-            .filter(x -> x < value || x > value)
-            .summaryStatistics();
-    long count = range.getCount() - others.getCount();
+  /** The numbers that seem to stand for missing values, such as -9999. */
+  Set<Float> missingValueCodes() {
+    if (codes == null) {
+      codes = new TreeSet<>();
+      DoubleSummaryStatistics usual = numbersExcept(Column::isUsualCode);
+      DoubleStream nines = numbers().filter(Column::isUsualCode).distinct();
+      nines
+          .filter(code -> usual.getMax() > usual.getMin() && isFar(code, usual, 1))
+          .forEach(this::addCode);
+      DoubleStream.of(range.getMin(), range.getMax())
+          .filter(
+              end ->
+                  different() >= LEAST_DIFFERENT && isFar(end, numbersExcept(x -> x == end), FAR))
+          .forEach(this::addCode);
+    }
+    return codes;
+  }
+
+  private void addCode(double code) {
+    if (numbers().filter(x -> x == code).count() >= LEAST_CODES) {
+      codes.add((float) code);
+    }
+  }
+
+  private DoubleStream numbers() {
+    return IntStream.range(0, size).mapToDouble(this::number).filter(x -> !Double.isNaN(x));
+  }
+
+  private DoubleSummaryStatistics numbersExcept(DoublePredicate isLeftOut) {
+    return numbers().filter(isLeftOut.negate()).summaryStatistics();
+  }
+
+  private static boolean isUsualCode(double number) {
+    return Math.abs(number) >= 99 && USUAL_CODES.contains((long) Math.abs(number));
+  }
+
+  private static boolean isFar(double value, DoubleSummaryStatistics others, int ranges) {
     double distance = Math.max(others.getMin() - value, value - others.getMax());
-    boolean hasNines = String.valueOf((long) Math.abs(value)).matches("9{2,}");
-    boolean isFar = distance > (hasNines ? 1 : FAR) * (others.getMax() - others.getMin());
-    return isFar && count >= LEAST_CODES && different() >= LEAST_DIFFERENT ? count : 0;
+    return distance > ranges * (others.getMax() - others.getMin());
   }
 
   Role role() {

@@ -41,6 +41,13 @@ final class Dates {
     return DAY * days + 60 * (60 * hours + number(clock, 2) - zone) + number(clock, 3);
   }
 
+  /** The number of a month with this name; -1 if there is none. */
+  static int month(String name) {
+    int index =
+        name.length() < 3 ? -1 : MONTHS.indexOf(name.substring(0, 3).toLowerCase(Locale.ROOT));
+    return index < 0 ? -1 : index + 1;
+  }
+
   private static double number(Matcher clock, int group) {
     return clock.group(group) == null
         ? 0
@@ -55,7 +62,7 @@ final class Dates {
       if (Character.isDigit(text.charAt(0))) {
         fields.add(Integer.parseInt(text));
       } else {
-        month = 1 + MONTHS.indexOf(text.substring(0, 3).toLowerCase(Locale.ROOT));
+        month = month(text);
       }
     }
     if (fields.isEmpty()) {

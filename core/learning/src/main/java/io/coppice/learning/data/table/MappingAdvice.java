@@ -261,7 +261,7 @@ public final class MappingAdvice {
   }
 
   /** As YAML needs it. */
-  private static String quoted(String text) {
+  static String quoted(String text) {
     return text.matches("[\\p{L}\\d_][\\p{L}\\d_. -]*")
         ? text
         : '"' + text.replace("\\", "\\\\").replace("\"", "\\\"") + '"';

@@ -3,13 +3,13 @@ package io.coppice.learning.data.table;
 import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.Bounds;
-import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.RareValueSuppression;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -33,8 +33,6 @@ final class OutlierCheck {
 
   /** The values on both sides of a jump are this many deviations apart. */
   private static final double APART = 2;
-
-  private static final int MOST_NAMED = 5;
 
   private final Table table;
   private final Column column;
@@ -64,6 +62,7 @@ final class OutlierCheck {
     for (Column column : table.columns()) {
       if (column.role() == Role.VALUES
           && column.isNumber()
+          && !DateParts.isOne(column)
           && column.different() > LEAST
           && column.filled() >= RareValueSuppression.LEAST_COUNTED) {
         OutlierCheck values = new OutlierCheck(table, column, classes);
@@ -72,27 +71,18 @@ final class OutlierCheck {
             .ifPresentOrElse(units::add, () -> values.outliers().ifPresent(outliers::add));
       }
     }
-    units.stream().limit(MOST_NAMED).forEach(table.notes()::add);
-    table
-        .notes()
-        .addIf(
-            units.size() > MOST_NAMED,
-            "%d more columns seem to have two units.",
-            units.size() - MOST_NAMED);
-    table
-        .notes()
-        .addIf(
-            !outliers.isEmpty(),
-            "Far from all other values; check for typing errors: %s.",
-            DataSpec.listed(outliers));
+    table.notes().warnAbout("These columns seem to mix two units; if so, convert them: %s.", units);
+    table.notes().warnAbout("Check these outliers for typing errors: %s.", outliers);
   }
 
   private Optional<String> outliers() {
     long[] persons = LongStream.range(0, table.rows()).toArray();
     Bounds usual = Bounds.of(column::number, persons).map(Bounds::widened).orElse(Bounds.NONE);
+    Set<Float> codes = column.missingValueCodes();
     int[] far =
         IntStream.range(0, table.rows())
             .filter(row -> column.number(row) < usual.low() || column.number(row) > usual.high())
+            .filter(row -> !codes.contains(column.number(row))) // these get their own warning
             .toArray();
     return far.length == 0
         ? Optional.empty()
@@ -110,13 +100,7 @@ final class OutlierCheck {
   private Optional<String> twoUnits() {
     return rows.length < RareValueSuppression.LEAST_COUNTED
         ? Optional.empty()
-        : jump()
-            .or(this::twoRanges)
-            .map(
-                where ->
-                    format(
-                        "%s seems to have two units: %s. If so, convert them.",
-                        column.name(), where));
+        : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
   }
 
   /** A change point by least squares. A trend has one, too, but makes no jump there. */
@@ -166,8 +150,7 @@ final class OutlierCheck {
         double step = sorted[(at + sorted.length) / 2] - sorted[at / 2];
         return Optional.of(
             format(
-                "%,d values are %s (%s)",
-                odd.length, times(areFewHigh ? step : -step), lines(odd)));
+                "%,d values are %s: %s", odd.length, times(areFewHigh ? step : -step), lines(odd)));
       }
     }
     return Optional.empty();

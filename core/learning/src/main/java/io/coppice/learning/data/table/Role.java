@@ -68,6 +68,12 @@ enum Role {
   private static final String KIND =
       "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r)";
 
+  /** These describe a row, so many different values do not make them names. */
+  private static final String DESCRIPTION =
+      "(.* )?(medications?|medicines?|meds?|drugs?|medikament|treatment|therapy|procedure|surgery"
+          + "|diagnos[ei]s|disease|condition|symptoms?|allerg(y|ies)|complaint|reason|product"
+          + "|comments?|notes?|remarks?|description)( (name|code|text|\\d+))*";
+
   private static final String CLASS =
       "(.* )?(labels?|class(es)?|klasse|code|species|letter|character|cluster|group|topic|fault)"
           + "( (nr|no|number|index|idx))?";
@@ -208,7 +214,7 @@ enum Role {
   }
 
   /** "PatientID" and "patient_id" both become "patient id". */
-  private static String title(String column) {
+  static String title(String column) {
     String words = column.replaceAll("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+", " ");
     return words.strip().toLowerCase(Locale.ROOT);
   }
@@ -271,7 +277,11 @@ enum Role {
     boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
     boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
     boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
-    return (areMany || has(column, COUNTED)) && !title.matches(KIND) ? THINGS : VALUES;
+    boolean describes =
+        DateParts.isOne(column)
+            || title.matches(KIND + "( name)?|" + DESCRIPTION)
+            || has(column, "\\p{Ll}\\S* .* .*");
+    return (areMany || has(column, COUNTED)) && !describes ? THINGS : VALUES;
   }
 
   /** Whether most rows have a value of at most a twentieth of the rows. Few categories do. */

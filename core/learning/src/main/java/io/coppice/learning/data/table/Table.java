@@ -219,7 +219,11 @@ public final class Table {
             allColumns().stream()
                 .filter(column -> column != label.orElse(null))
                 .filter(column -> !column.isNumber() || !options.keep().contains(column.title()))
-                .filter(column -> options.window() > 1 || !Role.isSurvivalTime(column, columns()))
+                .filter(
+                    column ->
+                        options.window() > 1
+                            || DateParts.isOne(column)
+                            || !Role.isSurvivalTime(column, columns()))
                 .toList(),
             notes);
     time.ifPresent(
@@ -321,11 +325,11 @@ public final class Table {
         .toList();
   }
 
-  private static void checkHas(Path file, Set<String> names, String name, Path other) {
+  private void checkHas(Path file, Set<String> names, String name, Path other) {
     if (!names.contains(name)) {
       throw new DataFormatException(
           "%s has no column %s, but %s has; to leave it out, write 'ignore: [%s]' in %s.",
-          file, name, other, name, file.resolveSibling(TableOptions.FILE));
+          file, name, other, name, options.fileFor(file));
     }
   }
 
@@ -481,7 +485,7 @@ public final class Table {
       if (!all.containsKey(name)) {
         throw new DataFormatException(
             "%s: '%s' names a column %s, which %s lacks.%s",
-            file().resolveSibling(TableOptions.FILE),
+            options.fileFor(file()),
             option,
             name,
             file(),

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import static io.coppice.learning.Numbers.count;
 import static io.coppice.learning.Numbers.floats;
 import static io.coppice.learning.Preconditions.format;
 
@@ -26,6 +27,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
@@ -45,15 +47,14 @@ final class TableReview {
 
   private static final int MOST_VALUES = 100;
 
-  /** With more values, it is no wonder that each belongs to one class. */
-  private static final int MOST_TELLING = 20;
+  /** More values that look like numbers with a decimal comma are hardly categories. */
+  private static final int MOST_NUMERALS = 20;
 
   /** A class is rare below this part of its share among equal classes. */
   private static final double RARE = 0.2;
 
-  private static final int MOST_NOTES = 5;
-
   private final TableSamples samples;
+  private final Dataset labelled;
   private final Labels labels;
   private final People people;
   private final Notes notes;
@@ -70,13 +71,18 @@ final class TableReview {
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
   private final List<String> wild = new ArrayList<>();
-  private final Notes aboutMissing = new Notes();
-  private final Notes warnings = new Notes();
+  private final List<String> merged = new ArrayList<>();
+  private final List<String> missingNumbers = new ArrayList<>();
+  private final List<String> missingCategories = new ArrayList<>();
+  private final List<String> notNumbers = new ArrayList<>();
+  private final List<String> survival = new ArrayList<>();
+  private final SortedMap<Float, List<String>> codes = new TreeMap<>();
 
   TableReview(TableSamples samples, Dataset labelled, People people, Notes notes) {
     this.people = people;
     this.notes = notes;
     this.samples = samples;
+    this.labelled = labelled;
     this.labels = labelled.labels();
     this.chosen = labelled.positions();
     this.rows = rows(chosen);
@@ -134,7 +140,7 @@ final class TableReview {
       boolean varies = isTiny() || Arrays.stream(usual(column)).distinct().limit(2).count() == 2;
       return varies ? Optional.empty() : Optional.of("too few people differ from the others");
     }
-    if (different > MOST_TELLING
+    if (different > MOST_NUMERALS
         && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
       return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
     }
@@ -202,57 +208,32 @@ final class TableReview {
     long numbers = column.range().getCount();
     List<String> words = isNumber ? List.of() : frequent(column);
     features.add(isNumber ? number(column) : new Feature.Category(column.name(), words));
-    long rare =
-        isNumber
-            ? 0
-            : column.counts().keySet().stream()
-                .filter(Predicate.not(new Vocabulary(words)::contains))
-                .count();
+    int rare = isNumber ? 0 : column.count(Predicate.not(new Vocabulary(words)::contains));
     if (rare > 0) {
-      warnings.add(
-          "%s: fewer than %d rows or people have %d of its words. These count as one, 'other'.",
-          column.name(), LEAST_ROWS, rare);
+      merged.add(format("%s (%s)", column.name(), count(rare, "row")));
     }
     long missing = isNumber ? column.size() - numbers : column.missing();
     if (missing > 0) {
-      aboutMissing.add(
-          "%s: %,d of %,d values are missing%s. %s.",
-          column.name(),
-          missing,
-          column.size(),
-          isNumber && numbers < column.filled() ? " or no numbers" : "",
-          isNumber ? "They count as the mean" : "That counts as a value of its own");
+      (isNumber ? missingNumbers : missingCategories)
+          .add(format("%s (%s)", column.name(), count(missing, "row")));
     }
-    for (double end : List.of(column.range().getMin(), column.range().getMax())) {
-      long count = isNumber ? column.countIfFar(end) : 0;
-      if (count > 0) {
-        warnings.add(
-            "%s: %s occurs %,d times, far from all other values. If it means 'missing', write"
-                + " 'gaps: [%2$s]' in %s.",
-            column.name(), Notation.plain((float) end), count, TableOptions.FILE);
-      }
+    if (isNumber && column.count(word -> !MissingValues.isNoNumber(word)) > numbers) {
+      notNumbers.add(column.name());
     }
-    warnOfSurvival(column);
-    boolean repeats = column.areWhole() && 2 * column.different() <= column.filled();
-    if ((column.different() <= MOST_TELLING || repeats) && tellsClass(column)) {
-      warnings.add(
-          "%s tells the class: each of its values belongs to one class. If you learn it only"
-              + " afterwards, write 'ignore: [%1$s]' in %s; if it names people, 'together: %1$s'.",
-          column.name(), TableOptions.FILE);
+    for (float code : isNumber ? column.missingValueCodes() : Set.<Float>of()) {
+      codes.computeIfAbsent(code, _ -> new ArrayList<>()).add(column.name());
+    }
+    if (isSurvivalOutcome(column)) {
+      survival.add(column.name());
     }
   }
 
   /** Time and event are two halves of one outcome, so neither is known beforehand. */
-  private void warnOfSurvival(Column column) {
+  private boolean isSurvivalOutcome(Column column) {
     Column label = samples.classes().column().orElseThrow();
-    warnings.addIf(
-        samples.length() == 1
-            && (Role.isSurvivalTime(column, List.of(label))
-                || (Role.isEvent(column) && Role.isSurvivalTime(label, List.of(column)))),
-        "%s seems to be part of a survival outcome, so results may look too good. If you do not"
-            + " know it when you need the prediction, write 'ignore: [%1$s]' in %s.",
-        column.name(),
-        TableOptions.FILE);
+    return samples.length() == 1
+        && (Role.isSurvivalTime(column, List.of(label))
+            || (Role.isEvent(column) && Role.isSurvivalTime(label, List.of(column))));
   }
 
   /** So few samples are only for a trial: their definition cannot be published. */
@@ -294,38 +275,35 @@ final class TableReview {
     return PiecewiseLinearEncoding.of(counts, missing, samples.features().size());
   }
 
-  private boolean tellsClass(Column column) {
-    int[] classes = new int[column.dictionary().size()];
-    Arrays.fill(classes, Labels.NONE);
-    for (int sample : chosen) {
-      int word = column.word(samples.lastRow(sample));
-      int found = labels.number(sample);
-      if (classes[word] != Labels.NONE && classes[word] != found) {
-        return false;
-      }
-      classes[word] = found;
-    }
-    return labels.target().isEmpty()
-        && chosen.length >= RareValueSuppression.LEAST_COUNTED
-        && Arrays.stream(classes).filter(c -> c != Labels.NONE).distinct().count() > 1;
-  }
-
+  /** One line for each cause, however many columns have it. */
   private void tell() {
     notes.addIf(!samples.classes().remark().isEmpty(), samples.classes().remark());
     samples.classes().noteGuess(samples.table().options(), labels, notes);
-    notes.addIf(!reasons.isEmpty(), leftOut());
+    boolean losesData =
+        ignored.stream()
+            .map(samples.table()::column)
+            .anyMatch(column -> column.different() > 1 && column.role() != Role.TOGETHER);
+    notes.addIf(!reasons.isEmpty(), "%s%s", losesData ? Notes.WARNING : "", leftOut());
     int[] ids = labels.ids();
     long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
-    notes.addIf(
-        none > 0, "Left out: %,d of %,d rows, because they have no class.", none, ids.length);
-    aboutMissing.list().stream().limit(MOST_NOTES).forEach(notes::add);
-    int more = aboutMissing.list().size() - MOST_NOTES;
-    notes.addIf(more > 0, "%d more columns have missing values.", more);
-    warnings.list().forEach(notes::add);
-    notes.addIf(
-        !wild.isEmpty(),
-        "Means and deviations leave out the far values of a few people: %s.",
-        DataSpec.listed(wild));
+    notes.warnIf(
+        none > 0, "Skipped %,d of %,d rows, because they have no label.", none, ids.length);
+    notes.addAbout("Missing values are replaced by the column's mean: %s.", missingNumbers);
+    notes.addAbout("Missing values are treated as the category 'other': %s.", missingCategories);
+    notes.addAbout(
+        "Categories with fewer than five rows or people were merged into 'other': %s.", merged);
+    notes.addAbout("Means and standard deviations exclude the outliers of a few people: %s.", wild);
+    notes.warnAbout("Cells that are not numbers are treated as missing in %s.", notNumbers);
+    codes.forEach(
+        (code, columns) ->
+            notes.warn(
+                "%s looks like a code for a missing value in %s. If it is, add 'gaps: [%1$s]' to %s.",
+                Notation.text(code), DataSpec.listed(columns), TableOptions.FILE));
+    notes.warnAbout(
+        "%s seems to be part of a survival outcome, so scores may be too good. If it is unknown"
+            + " when you predict, add 'ignore: [%1$s]' to data.yaml.",
+        survival);
+    LabelLeaks.in(labelled, features.stream().map(Feature::name).toList()).forEach(notes::add);
   }
 
   private void reviewClasses(List<String> classes) {

@@ -31,7 +31,7 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
   /** Prefers dates to counters, and then the column whose order is most like that of the rows. */
   static Optional<TimeColumn> among(List<Column> columns, Notes notes) {
     List<TimeColumn> found = new ArrayList<>();
-    for (Column column : columns) {
+    for (Column column : Stream.concat(columns.stream(), DateParts.joined(columns)).toList()) {
       if (Role.tellsTime(column)
           && column.different() > 1
           && column.filled() >= NEARLY_ALL * column.size()) {

@@ -45,16 +45,16 @@ class PeoplesTablesTest {
           small-table                |          | 0, 1, 2            | length, width, height, weight |
           header-with-trailing-comma | finding  | B, M               | radius, texture, area, edge   | Left out: id (differs in every row).
           no-header                  | column 5 | autumn, spring     | column 1, column 2, column 3, column 4 | petals.csv:1 looks like data, so the columns are called 'column 1' to 'column 5'.
-          separator-line             |          | leak, ok           | flow, pressure, temperature   |
-          separator-in-quotes        |          | dry, wet           | pressure, hPa, humidity, %    |
+          separator-line             |          | leak, ok           | flow, pressure, temperature   | predicted from just flow (in 95 of 96 rows).
+          separator-in-quotes        |          | dry, wet           | pressure, hPa, humidity, %    | add 'ignore: ["humidity, %"]' to data.yaml
           windows-1252               |          | auffällig, normal  | druck, temperatur             | site-a.csv is not UTF-8 and is read as Windows-1252.
           thousands                  |          | 0, 1               | income, age                   | Others with few values: age.
           codes-like-numbers         |          | 0, 1               | length, width, part [10D, 11F, 12E5] | Others with few values: part.
-          code-for-missing           |          | 0, 1               | wind, rain, sun               | rain: -9999 occurs 25 times, far from all other values.
-          gaps-and-categories        |          | ill, well          | age, work [field, home, office], sex [f, m], pressure | values are missing. They count as the mean.
+          code-for-missing           |          | 0, 1               | wind, rain, sun               | -9999 looks like a code for a missing value in rain.
+          gaps-and-categories        |          | ill, well          | age, work [field, home, office], sex [f, m], pressure | Missing values are replaced by the column's mean: pressure (15 rows).
           row-number                 |          | no, yes            | a, b, c                       | Left out: Unnamed: 0 (counts the rows).
           class-is-a-feature         |          | first, second, third | survived, fare, age         | 'class' is the label, because of its name. Others with few values: survived. Choose with --label survived
-          class-is-a-feature         | survived | 0, 1               | fare, age, class [first, second, third] |
+          class-is-a-feature         | survived | 0, 1               | fare, age, class [first, second, third] | predicted from just fare (in 118 of 120 rows).
           test-without-labels        |          | 0, 1               | width, height, weight         | test.csv has no usable labels, so it is left out. A fifth of the other data is kept
           test-without-labels        |          | 0, 1               | width, height, weight         | Left out: sample_submission.csv
           rare-class                 |          | 0, 1               | a, b                          | of class 1. Accuracy says little here; look at the recall.
@@ -239,7 +239,7 @@ class PeoplesTablesTest {
           train.csv: size,class,ill/1.5,a,no/2.5,b,yes; test.csv: class,size/a,1/b,2        ~ 'ill' is the label, because test.csv lacks it.
           one.csv: size/1.5/2.5; two.csv: size/3.5/4.5                                      ~ has only the column size;
           x_train.csv: size,age/1.5,1/2.5,2; y_train.csv: ill/yes/no                        ~ have no column in common; put all columns into one file.
-          data.txt: size,label/1,a/2,b; README.txt: About/these data                        ~ size tells the class
+          data.txt: size,label/1,a/2,b; README.txt: About/these data                        ~ predicted from just size
           one.txt: size,label/1,a/2,b; two.json: size,label/1,a/2,b                         ~ has several files that may be tables: one.txt, two.json; name one of them.
           """)
   void findsTheClassesOrAsks(String files, String told) throws IOException {

@@ -72,6 +72,25 @@ class TimeTest {
     return Datasets.open(directory, Split.TRAIN);
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "year,month,day,hour|yyyy,M,d,H",
+        "StartHour,StartDay,StartMonth,StartYear|HH,dd,MMMM,yyyy",
+        "year,day_of_year,hour|yyyy,D,H"
+      })
+  void aDateInSeveralColumnsCountsAsTime(String titles, String pattern) throws IOException {
+    IntUnaryOperator step = row -> row * 7 % 200;
+    write(
+        "t.csv",
+        titles + ",x,label",
+        200,
+        row -> time(step.applyAsInt(row), pattern) + "," + step.applyAsInt(row) + ".5," + row % 3);
+    assertThat(steps(parts().test())).containsExactlyInAnyOrderElementsOf(range(160, 200));
+    assertThat(parts().notes()).noneMatch(note -> note.startsWith("Warning"));
+  }
+
   private static List<Integer> range(int from, int to) {
     return IntStream.range(from, to).boxed().toList();
   }
