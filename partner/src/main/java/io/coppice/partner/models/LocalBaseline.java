@@ -196,32 +196,41 @@ public final class LocalBaseline {
       Optional<Dataset> test) {
     Personalisation found;
     try {
-      found =
-          Personalisation.of(run, common, initial, train, test, this::awaitIdle).followingScores();
+      found = Personalisation.of(run, common, initial, train, test, this::awaitIdle);
     } catch (IllegalArgumentException e) {
-      say.accept("Your data cannot adapt " + run.id() + ": " + e.getMessage());
+      say.accept("Skipped personalisation of " + run.id() + ": " + e.getMessage());
       return Optional.empty();
     }
     say.accept(
-        "%s, %s on %s: alone %s, together %s, adapted %s."
+        "%s, %s on %s: alone %s, together %s%s."
             .formatted(
                 run.id(),
                 found.metric(),
-                Figures.count(found.tested(), found.isUnseen() ? "test sample" : "sample"),
+                Figures.count(found.tested(), found.isUnseen() ? "test sample" : "training sample"),
                 Personalisation.text(found.alone()),
-                Personalisation.text(found.together().score()),
-                Personalisation.text(found.adapted().score())));
+                Personalisation.text(found.together()),
+                found.needsEvidence() ? "" : ", adapted " + Personalisation.text(found.adapted())));
     if (!found.isUnseen()) {
       say.accept(
-          "The run has trained on these samples, which flatters it. For a fair comparison, keep"
-              + " train.csv and test.csv in one directory.");
+          "The common model was trained on these samples, so its score is too high."
+              + (found.needsEvidence() ? "" : " For a fair one, put a test.csv beside train.csv."));
     }
     say.accept(
-        "Against alone: %s. Adapted against together: %s."
+        "Against alone: %s. %s"
             .formatted(
-                Personalisation.text(found.kept().gain()),
-                Personalisation.text(found.adaptationGain())));
-    return Optional.of(found.adapted().model()).filter(_ -> found.keepsAdapted());
+                Personalisation.text(found.gain()),
+                found.needsEvidence()
+                    ? Personalisation.NEEDS_EVIDENCE
+                    : "Adapted against together: "
+                        + Personalisation.text(found.adaptationGain())
+                        + "."));
+    if (!found.keepsAdapted()
+        && found.adaptationGain().filter(gain -> gain.low() > 0).isPresent()) {
+      say.accept(
+          "You keep the common model, because that gain may not hold for other people or machines."
+              + " Test data of at least ten of them could show it.");
+    }
+    return Optional.of(found.model()).filter(_ -> found.keepsAdapted());
   }
 
   private float[] alone(RunDefinition run, Dataset train) {

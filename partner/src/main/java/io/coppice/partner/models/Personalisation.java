@@ -1,10 +1,12 @@
 package io.coppice.partner.models;
 
 import static io.coppice.learning.Preconditions.format;
+import static java.util.stream.Collectors.toSet;
 
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.partition.HoldOut;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
@@ -25,7 +27,12 @@ import io.coppice.schemas.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
 
 /**
  * The best model for one partner: the common one, or that model adapted to the partner's data.
@@ -35,33 +42,36 @@ import java.util.Optional;
  * @param tested number of samples that the scores are from
  * @param isUnseen whether these are test data. Otherwise the common model may have trained on them
  * @param alone score of the run's network, trained on the partner's data only
- * @param adaptationGain of the adapted model over the common one; empty if the samples are too few
+ * @param adapted score of the adapted model; NaN if there is none
+ * @param kept score of the choice between the two. Each half of the samples is answered by the
+ *     model that the other half chooses, so the choice does not flatter it
+ * @param gain of that choice over the partner alone; empty if the samples are too few
+ * @param adaptationGain of the adapted model over the common one; likewise
+ * @param needsEvidence whether nothing was adapted, because no samples stand for new cases
+ * @param model the one to keep, chosen on all samples
  */
 public record Personalisation(
     String metric,
     int tested,
     boolean isUnseen,
     double alone,
-    Candidate together,
-    Candidate adapted,
+    double together,
+    double adapted,
+    double kept,
+    Optional<Interval> gain,
     Optional<Interval> adaptationGain,
-    boolean keepsAdapted) {
+    boolean needsEvidence,
+    boolean keepsAdapted,
+    TrainedModel model) {
 
-  /**
-   * A model that the partner could keep.
-   *
-   * @param gain over the partner alone; empty if the samples are too few
-   */
-  public record Candidate(TrainedModel model, double score, Optional<Interval> gain) {}
+  /** Why no model was adapted, and what to do about it. */
+  public static final String NEEDS_EVIDENCE =
+      "Personalisation was skipped, because random rows cannot show whether it helps with new"
+          + " cases. To try it, put a test.csv with other people or later rows beside train.csv,"
+          + " or add a column with times or with the ids of people.";
 
-  /** Fewer held-out samples cannot show that the adapted model is better. */
-  private static final int LEAST_HELD_OUT = 20;
-
-  /**
-   * On n independent samples, the best of several trials lowers the loss by up to this share /
-   * sqrt(n), by chance.
-   */
-  private static final double CHANCE = 0.5;
+  /** Fewer other people cannot show what happens with the next one. */
+  private static final int LEAST_PEOPLE = 10;
 
   /** Of the run's learning rate. Larger steps forget what the others have taught. */
   private static final double GENTLE = 0.2;
@@ -72,8 +82,18 @@ public record Personalisation(
   private static final double NEGLIGIBLE = 0.01;
 
   /**
-   * Adapts a run's model. A held-out fifth of the training data decides which model is kept; test
-   * data decide nothing.
+   * Parameters after adapting.
+   *
+   * @param scored the same, or those from before the tested samples were trained on
+   * @param wins whether a gain over the common model, and their score, are reason to keep them
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Adapted(
+      float[] parameters, float[] scored, BiPredicate<Optional<Interval>, Double> wins) {}
+
+  /**
+   * Adapts a run's model. The common model stays unless the adapted one clearly wins on samples
+   * that stand for new cases: test data, later rows, or other people.
    *
    * @param initial the parameters that a partner alone would start from
    * @param own training data, as they were read
@@ -93,98 +113,127 @@ public record Personalisation(
     if (parts.test().size() == 0) {
       throw new DataFormatException("The samples are too few to hold some out.");
     }
+    Dataset tested = test.map(run::fit).orElse(parts.test());
+    Dataset train = test.isPresent() ? all : parts.train();
     if (run.algorithm().solvesHead()) {
-      return solved(
-          run,
+      // Gradient steps would ruin a solved head. The shares of the classes need no evidence.
+      LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
+      Optional<float[]> shifted = head.withSharesOf(train, common.parameters());
+      float[] adapted = shifted.orElse(common.parameters());
+      BiPredicate<Optional<Interval>, Double> wins =
+          (gain, _) -> shifted.isPresent() && gain.filter(found -> found.high() < 0).isEmpty();
+      return compare(
           common,
-          initial,
-          test.isPresent() ? all : parts.train(),
-          test.map(run::fit).orElse(parts.test()),
+          head.solve(train, initial),
+          Optional.of(new Adapted(adapted, adapted, wins)),
+          tested,
           test.isPresent());
     }
-    Mask full = Mask.full(run.layout());
+    SoloTrainer solo = run.soloTrainer(initial, pause);
+    Trial baseline = solo.search(parts.train(), parts.test(), run.learningRate(0));
+    float[] alone = test.isPresent() ? solo.finish(baseline, all) : baseline.model();
+    // A demo may have drawn its test data from the same table.
+    boolean isSeparate = test.filter(other -> other.grouping() != own.grouping()).isPresent();
+    if (!isSeparate && !areNewCases(tested, train)) {
+      return compare(common, alone, Optional.empty(), tested, test.isPresent());
+    }
     float[] together = common.parameters();
     SoloTrainer adapting =
         new SoloTrainer(run.architecture(), run.loss(), common.mask(), together, together, pause);
-    SoloTrainer solo = run.soloTrainer(initial, pause);
-    Trial adaptation = adapting.search(parts.train(), parts.test(), run.learningRate(0) * GENTLE);
-    Trial baseline = solo.search(parts.train(), parts.test(), run.learningRate(0));
+    Trial trial = adapting.search(parts.train(), parts.test(), run.learningRate(0) * GENTLE);
     double commonLoss = adapting.loss(together, parts.test());
     // The common model knows the held-out samples, so forgetting them makes long trials look bad.
     // If it loses to the partner alone even so, the partner's own search tells the length.
-    if (baseline.loss() < commonLoss && baseline.plan().steps() > adaptation.plan().steps()) {
-      SoloTrainer.Plan longer =
-          new SoloTrainer.Plan(baseline.plan().steps(), adaptation.plan().rate());
+    if (baseline.loss() < commonLoss && baseline.plan().steps() > trial.plan().steps()) {
+      SoloTrainer.Plan longer = new SoloTrainer.Plan(baseline.plan().steps(), trial.plan().rate());
       Trial thorough = adapting.trial(longer, parts.train(), parts.test());
-      adaptation = thorough.loss() < commonLoss ? thorough : adaptation;
+      trial = thorough.loss() < commonLoss ? thorough : trial;
     }
-    double luck = CHANCE / Math.sqrt(parts.test().groups().length);
-    boolean adapts =
-        parts.test().size() >= LEAST_HELD_OUT && adaptation.loss() < (1 - luck) * commonLoss;
-    float[] onAll = adapting.finish(adaptation, all);
-
-    Dataset tested = test.map(run::fit).orElse(parts.test());
-    Scores scores = new Scores(tested, run.architecture(), run.loss());
-    float[] ofAlone =
-        scores.outputs(test.isPresent() ? solo.finish(baseline, all) : baseline.model(), full);
-    float[] ofAdapted =
-        scores.outputs(test.isPresent() ? onAll : adaptation.model(), common.mask());
-    float[] ofTogether = scores.outputs(together, common.mask());
-    return new Personalisation(
-        scores.metric(),
-        tested.size(),
-        test.isPresent(),
-        scores.of(ofAlone),
-        new Candidate(common, scores.of(ofTogether), scores.gain(ofTogether, ofAlone)),
-        new Candidate(common.adapted(onAll), scores.of(ofAdapted), scores.gain(ofAdapted, ofAlone)),
-        scores.gain(ofAdapted, ofTogether),
-        adapts);
+    float[] onAll = adapting.finish(trial, all);
+    Scores known = scores(common, parts.test());
+    double onKnown = known.of(known.outputs(trial.model(), common.mask()));
+    double chance = 1 / Math.sqrt(parts.test().size()); // two standard errors of a score
+    boolean areTooFew = areOthers(tested, train) && tested.people() < LEAST_PEOPLE;
+    BiPredicate<Optional<Interval>, Double> wins =
+        (gain, score) ->
+            !areTooFew
+                && gain.filter(found -> isClear(found, Math.abs(onKnown - score), chance))
+                    .isPresent();
+    Adapted adapted = new Adapted(onAll, test.isPresent() ? onAll : trial.model(), wins);
+    return compare(common, alone, Optional.of(adapted), tested, test.isPresent());
   }
 
-  /** Gradient steps would ruin a solved head, so it only adapts to the shares of the classes. */
-  private static Personalisation solved(
-      RunDefinition run,
+  private static boolean areNewCases(Dataset tested, Dataset train) {
+    return tested.grouping().timeline().isPresent() || areOthers(tested, train);
+  }
+
+  /** Whether nearly all samples are of named people who are not in the training data. */
+  private static boolean areOthers(Dataset tested, Dataset train) {
+    Set<Long> known = IntStream.range(0, train.size()).mapToObj(train::person).collect(toSet());
+    return IntStream.range(0, tested.size())
+            .filter(i -> tested.isNamed(i) && !known.contains(tested.person(i)))
+            .count()
+        >= 0.9 * tested.size();
+  }
+
+  /**
+   * The test data may be of a single person, who suits the adapted model by luck. So the gain must
+   * exceed the differences between people.
+   *
+   * @param spread by how much its scores on held-out training rows and on the test data differ
+   */
+  private static boolean isClear(Interval gain, double spread, double chance) {
+    return gain.low() > (spread > chance ? spread : 0); // it may be NaN
+  }
+
+  private static Scores scores(TrainedModel common, Dataset samples) {
+    return new Scores(samples, common.architecture(), common.loss(), common.offsets());
+  }
+
+  private static Personalisation compare(
       TrainedModel common,
-      float[] initial,
-      Dataset train,
+      float[] alone,
+      Optional<Adapted> adapted,
       Dataset tested,
       boolean isUnseen) {
-    Scores scores = new Scores(tested, run.architecture(), run.loss());
-    LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
-    float[] ofAlone = scores.outputs(head.solve(train, initial), Mask.full(run.layout()));
+    Scores scores = scores(common, tested);
+    float[] ofAlone = scores.outputs(alone, Mask.full(common.layout()));
     float[] ofTogether = scores.outputs(common.parameters(), common.mask());
-    Optional<float[]> shifted = head.withSharesOf(train, common.parameters());
-    float[] ofAdapted = shifted.map(own -> scores.outputs(own, common.mask())).orElse(ofTogether);
+    float[] ofKept = ofTogether.clone();
+    double score = Double.NaN;
+    Optional<Interval> gain = Optional.empty();
+    if (adapted.isPresent()) {
+      float[] ofAdapted = scores.outputs(adapted.get().scored(), common.mask());
+      score = scores.of(ofAdapted);
+      gain = scores.gain(ofAdapted, ofTogether, _ -> true);
+      IntPredicate second = HoldOut.secondHalf(tested)::get;
+      int width = common.architecture().classes();
+      for (IntPredicate half : List.of(second, second.negate())) {
+        IntPredicate other = half.negate();
+        if (adapted
+            .get()
+            .wins()
+            .test(scores.gain(ofAdapted, ofTogether, other), scores.of(ofAdapted, other))) {
+          IntStream.range(0, ofKept.length)
+              .filter(i -> half.test(i / width))
+              .forEach(i -> ofKept[i] = ofAdapted[i]);
+        }
+      }
+    }
+    boolean adapts = adapted.isPresent() && adapted.get().wins().test(gain, score);
     return new Personalisation(
         scores.metric(),
         tested.size(),
         isUnseen,
         scores.of(ofAlone),
-        new Candidate(common, scores.of(ofTogether), scores.gain(ofTogether, ofAlone)),
-        new Candidate(
-            shifted.map(common::adapted).orElse(common),
-            scores.of(ofAdapted),
-            scores.gain(ofAdapted, ofAlone)),
-        scores.gain(ofAdapted, ofTogether),
-        shifted.isPresent());
-  }
-
-  /**
-   * The same, but a clear difference in the scores decides. The held-out fifth favours the common
-   * model, which has trained on it. The kept score is then no longer unbiased.
-   */
-  public Personalisation followingScores() {
-    boolean adapts =
-        adaptationGain
-            .filter(gain -> gain.low() > 0 || gain.high() < 0)
-            .map(gain -> gain.low() > 0)
-            .orElse(keepsAdapted);
-    return new Personalisation(
-        metric, tested, isUnseen, alone, together, adapted, adaptationGain, adapts);
-  }
-
-  public Candidate kept() {
-    return keepsAdapted ? adapted : together;
+        scores.of(ofTogether),
+        score,
+        scores.of(ofKept),
+        scores.gain(ofKept, ofAlone),
+        gain,
+        adapted.isEmpty(),
+        adapts,
+        adapts ? common.adapted(adapted.get().parameters()) : common);
   }
 
   /** The parameters that a partner alone would start from: none that others have trained. */
@@ -203,8 +252,7 @@ public record Personalisation(
     try {
       Files.createDirectories(file.toAbsolutePath().getParent());
       WholeFile.write(
-          file,
-          part -> OnnxFile.write(CompactModel.of(kept().model()), CoppiceVersion.read(), part));
+          file, part -> OnnxFile.write(CompactModel.of(model), CoppiceVersion.read(), part));
     } catch (IOException e) {
       throw UserError.badInput(e, "%s cannot be written: check permissions and free space.", file);
     }

@@ -14,10 +14,13 @@ import io.coppice.run.draft.RunDraft;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,12 +56,18 @@ class PersonalisationTest {
 
   /** Illness has the logit 3 a, or 3 b. */
   private Dataset patients(int rows, boolean likeOthers) throws IOException {
-    List<String> lines = new ArrayList<>(List.of("a,b,label"));
+    return patients(rows, "note", _ -> "", _ -> likeOthers);
+  }
+
+  private Dataset patients(
+      int rows, String column, IntFunction<Object> cells, IntPredicate likeOthers)
+      throws IOException {
+    List<String> lines = new ArrayList<>(List.of(column + ",a,b,label"));
     for (int row = 0; row < rows; row++) {
       float a = (float) random.nextGaussian();
       float b = (float) random.nextGaussian();
-      boolean isIll = random.nextDouble() < 1 / (1 + Math.exp(-3 * (likeOthers ? a : b)));
-      lines.add(a + "," + b + "," + (isIll ? "ill" : "well"));
+      boolean isIll = random.nextDouble() < 1 / (1 + Math.exp(-3 * (likeOthers.test(row) ? a : b)));
+      lines.add(cells.apply(row) + "," + a + "," + b + "," + (isIll ? "ill" : "well"));
     }
     return Datasets.open(Files.write(directory.resolve("patients.csv"), lines), Split.TRAIN);
   }
@@ -73,14 +82,14 @@ class PersonalisationTest {
     Personalisation found = of(patients(1000, false), patients(500, false));
 
     assertThat(found.keeps()).isEqualTo("adapted");
-    assertThat(found.together().score()).isLessThan(0.6);
-    assertThat(found.adapted().score()).isGreaterThan(0.88);
+    assertThat(found.together()).isLessThan(0.6);
+    assertThat(found.kept()).isEqualTo(found.adapted()).isGreaterThan(0.88);
     assertThat(Personalisation.text(found.adaptationGain())).startsWith("better (+0.");
     Path file = directory.resolve("models/run.onnx");
     found.save(file);
     TrainedModel saved = OnnxFile.read(file);
     assertThat(saved.parameters())
-        .isEqualTo(found.kept().model().parameters())
+        .isEqualTo(found.model().parameters())
         .isNotEqualTo(common.parameters());
     assertThat(saved.privacy()).doesNotContain("Epsilon").contains("Nothing protects");
   }
@@ -89,33 +98,78 @@ class PersonalisationTest {
   void siteLikeTheOthersKeepsTheCommonModel() throws IOException {
     Personalisation found = of(patients(1000, true), patients(2000, true));
 
-    assertThat(found.kept().model()).isSameAs(common);
-    assertThat(Personalisation.text(found.kept().gain())).startsWith("as good");
+    assertThat(found.model()).isSameAs(common);
+    assertThat(Personalisation.text(found.gain())).startsWith("as good");
   }
 
   @Test
-  void testDataDecideOnlyIfAsked() throws IOException {
+  void testDataOverruleTheTrainingData() throws IOException {
     Personalisation found = of(patients(1000, false), patients(500, true));
 
-    assertThat(found.keeps()).isEqualTo("adapted");
     assertThat(Personalisation.text(found.adaptationGain())).startsWith("worse (-0.");
-    assertThat(found.followingScores().kept().model()).isSameAs(common);
+    assertThat(found.model()).isSameAs(common);
+    assertThat(found.kept()).isEqualTo(found.together());
+  }
+
+  /** They may all be of three people, each with a quirk that the next person lacks. */
+  @Test
+  void randomRowsAreNoEvidence() throws IOException {
+    Dataset own = patients(1000, false);
+    Datasets.Parts demo = Datasets.holdOut(own);
+
+    for (Personalisation found : List.of(of(own, null), of(demo.train(), demo.test()))) {
+      assertThat(found.needsEvidence()).isTrue();
+      assertThat(found.model()).isSameAs(common);
+    }
+  }
+
+  @Test
+  void laterRowsAndManyOtherPeopleAreEvidence() throws IOException {
+    IntFunction<Object> days = row -> LocalDate.of(2020, 1, 1).plusDays(row);
+
+    assertThat(of(patients(1000, "date", days, _ -> false), null).keepsAdapted()).isTrue();
+    assertThat(of(named(1000, "P", 100), null).keepsAdapted()).isTrue();
+    assertThat(of(named(1000, "P", 3), null).needsEvidence()).isTrue();
+    assertThat(of(named(1000, "P", 3), named(500, "Q", 2)).keepsAdapted()).isFalse();
+  }
+
+  private Dataset named(int rows, String prefix, int people) throws IOException {
+    return patients(rows, "patient_id", row -> prefix + row % people, _ -> false);
+  }
+
+  /** One half of the test data would choose each model, and is wrong about the other half. */
+  @Test
+  void theKeptScoreIsOfRowsThatDidNotChoose() throws IOException {
+    Personalisation found =
+        of(patients(1000, false), patients(2000, "note", _ -> "", row -> row < 1000));
+
+    assertThat(found.kept()).isLessThan(Math.min(found.together(), found.adapted()) - 0.1);
+  }
+
+  /** The test data may be of one more person, who happens to share some of the quirk. */
+  @Test
+  void aGainThatMostlyVanishesOnTestDataIsNotClear() throws IOException {
+    Personalisation found =
+        of(patients(1000, false), patients(3000, "note", _ -> "", row -> row % 5 < 2));
+
+    assertThat(found.adaptationGain().orElseThrow().low()).isPositive();
+    assertThat(found.model()).isSameAs(common);
   }
 
   @Test
   void fewSamplesTellNothing() throws IOException {
     Personalisation found = of(patients(40, false), null);
 
-    assertThat(found.kept().model()).isSameAs(common);
+    assertThat(found.model()).isSameAs(common);
     assertThat(found.isUnseen()).isFalse();
-    assertThat(Personalisation.text(found.kept().gain())).isEqualTo("too few samples to tell");
+    assertThat(Personalisation.text(found.gain())).isEqualTo("too few samples to tell");
   }
 
   @Test
   void intervalCoversTheTrueGainNineteenTimesInTwenty() throws IOException {
     Dataset all = run.fit(patients(10_000, true));
     float[] worse = {1, 1, -1, -1, 0, 0};
-    Scores ofAll = new Scores(all, run.architecture(), run.loss());
+    Scores ofAll = new Scores(all, run.architecture(), run.loss(), List.of());
     double truth =
         ofAll.of(ofAll.outputs(common.parameters(), mask)) - ofAll.of(ofAll.outputs(worse, mask));
     int covered = 0;
@@ -124,7 +178,8 @@ class PersonalisationTest {
           new Scores(
               all.subset(IntStream.range(from, from + 100).toArray()),
               run.architecture(),
-              run.loss());
+              run.loss(),
+              List.of());
       Scores.Interval gain =
           scores
               .gain(scores.outputs(common.parameters(), mask), scores.outputs(worse, mask))

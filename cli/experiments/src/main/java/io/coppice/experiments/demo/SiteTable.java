@@ -42,6 +42,7 @@ final class SiteTable {
           "together",
           "adapted",
           "keeps",
+          "kept",
           "against alone (95 % interval)");
   private final ArrayNode json = JsonNodeFactory.instance.arrayNode();
   private final Set<String> remarks = new LinkedHashSet<>();
@@ -105,12 +106,18 @@ final class SiteTable {
         Figures.count(samples),
         Figures.count(found.tested()) + (found.isUnseen() ? "" : "*"),
         Personalisation.text(found.alone()),
-        Personalisation.text(found.together().score()),
-        Personalisation.text(found.adapted().score()),
+        Personalisation.text(found.together()),
+        Personalisation.text(found.adapted()),
         found.keeps(),
-        Personalisation.text(found.kept().gain()));
+        Personalisation.text(found.kept()),
+        Personalisation.text(found.gain()));
+    remarks.add(
+        found.needsEvidence()
+            ? Personalisation.NEEDS_EVIDENCE
+            : "'kept' scores each half of the test data with the model that the other half chooses.");
     if (!found.isUnseen()) {
-      remarks.add("* This site has no test data. Its training data flatter together and adapted.");
+      remarks.add(
+          "* This site has no test data, so the common model was trained on the tested rows.");
     }
     json.addObject()
         .put("name", site)
@@ -118,10 +125,10 @@ final class SiteTable {
         .put("testSamples", found.isUnseen() ? found.tested() : 0)
         .put("metric", metric)
         .put("alone", number(found.alone()))
-        .put("together", number(found.together().score()))
-        .put("adapted", number(found.adapted().score()))
+        .put("together", number(found.together()))
+        .put("adapted", number(found.adapted()))
         .put("keeps", found.keeps())
-        .put("kept", number(found.kept().score()))
+        .put("kept", number(found.kept()))
         .put("model", file.toString());
   }
 
@@ -138,7 +145,7 @@ final class SiteTable {
     if (!json.isEmpty()) {
       out.printf("%s of each site on its own test data:%n", metric);
       table.print(out);
-      out.printf("Sites choose without their test data. Their models are in %s.%n", directory);
+      out.printf("The models that the sites keep are in %s.%n", directory);
     }
     remarks.forEach(out::println);
   }

@@ -6,8 +6,11 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.IntPredicate;
+import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -27,11 +30,14 @@ public final class Scores {
   private final Dataset samples;
   private final Architecture network;
   private final Loss loss;
+  private final List<Double> offsets;
 
   /**
    * @param samples as inputs of the network
+   * @param offsets the {@link Loss#offsets} of all models to score
    */
-  public Scores(Dataset samples, Architecture network, Loss loss) {
+  public Scores(Dataset samples, Architecture network, Loss loss, List<Double> offsets) {
+    this.offsets = offsets;
     this.samples = samples;
     this.network = network;
     this.loss = loss;
@@ -62,12 +68,18 @@ public final class Scores {
         }
       }
     }
+    LabelledBatch.subtract(offsets, outputs);
     return outputs;
   }
 
   /** The score of {@link #outputs}; NaN if the samples do not define it. */
   public double of(float[] outputs) {
-    return of(outputs, IntStream.range(0, samples.size()).toArray());
+    return of(outputs, _ -> true);
+  }
+
+  /** The same on some of the samples. */
+  public double of(float[] outputs, IntPredicate chosen) {
+    return of(outputs, IntStream.range(0, samples.size()).filter(chosen).toArray());
   }
 
   private double of(float[] outputs, int[] chosen) {
@@ -92,8 +104,28 @@ public final class Scores {
    * @return empty if the samples are too few
    */
   public Optional<Interval> gain(float[] outputs, float[] baseline) {
-    int[][] groups = samples.groups();
-    if (groups.length < LEAST_GROUPS || lacksClass()) {
+    return gain(outputs, baseline, samples.groups());
+  }
+
+  /**
+   * The same on some of the samples. It draws blocks of neighbours, because those are often of one
+   * person or machine that no column names.
+   */
+  public Optional<Interval> gain(float[] outputs, float[] baseline, IntPredicate chosen) {
+    List<int[]> groups =
+        Stream.of(samples.groups()).filter(group -> chosen.test(group[0])).toList();
+    int size = Math.max(1, groups.size() / LEAST_GROUPS);
+    return gain(
+        outputs,
+        baseline,
+        groups.stream()
+            .gather(Gatherers.windowFixed(size))
+            .map(block -> block.stream().flatMapToInt(Arrays::stream).toArray())
+            .toArray(int[][]::new));
+  }
+
+  private Optional<Interval> gain(float[] outputs, float[] baseline, int[][] groups) {
+    if (groups.length < LEAST_GROUPS || lacksClass(groups)) {
       return Optional.empty();
     }
     Random random = new Random(0);
@@ -119,8 +151,9 @@ public final class Scores {
     return Optional.of(new Interval(found.low() - unseen, found.high() + unseen));
   }
 
-  private boolean lacksClass() {
-    int second = IntStream.range(0, samples.size()).map(samples::label).sum();
-    return network.classes() == 2 && Math.min(second, samples.size() - second) < LEAST_OF_CLASS;
+  private boolean lacksClass(int[][] groups) {
+    int[] all = Stream.of(groups).flatMapToInt(Arrays::stream).toArray();
+    int second = IntStream.of(all).map(samples::label).sum();
+    return network.classes() == 2 && Math.min(second, all.length - second) < LEAST_OF_CLASS;
   }
 }

@@ -51,6 +51,15 @@ public final class HoldOut {
     return latestOf(data, Partitioners.byClass(data), share);
   }
 
+  /** The second half of each class. Neighbours in a file are often of the same person. */
+  public static BitSet secondHalf(Dataset data) {
+    BitSet half = new BitSet();
+    for (List<int[]> groups : Partitioners.byClass(data)) {
+      groups.stream().skip(groups.size() / 2).flatMapToInt(Arrays::stream).forEach(half::set);
+    }
+    return half;
+  }
+
   private static BitSet latestOf(Dataset data, List<List<int[]>> strata, double share) {
     IntToDoubleFunction times = data.grouping().timeline().orElseThrow().times();
     Comparator<int[]> byTime =
