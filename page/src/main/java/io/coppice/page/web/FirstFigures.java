@@ -51,8 +51,8 @@ class FirstFigures {
   }
 
   private static String score(String name, double score) {
-    return name.equals("R²")
-        ? "R² " + Figures.decimals(score, 2)
+    return name.equals("R²") || name.equals("AUC")
+        ? name + " " + Figures.decimals(score, name.equals("AUC") ? 3 : 2)
         : Figures.decimals(100 * score, 1) + "&nbsp;% " + name;
   }
 

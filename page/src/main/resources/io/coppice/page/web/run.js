@@ -8,7 +8,7 @@ import { maskBits } from './masks.js';
 import { result } from './result.js';
 import { ruler } from './ruler.js';
 import { statisticsView } from './statistics.js';
-import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, tick, time } from './text.js';
+import { bytes, clock, count, decimals, isPlain, judged, percent, roughly, roundName, scoreText, sentenceCase, tick, time } from './text.js';
 import './stool.js';
 import './curves.js';
 
@@ -309,7 +309,7 @@ function curves(status, moment) {
         ${axisChoice(axis)}
       </header>
       <div class="pair">
-        ${curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', status.scoreName === 'R²' ? (r2) => decimals(r2, 2) : tick)}
+        ${curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', isPlain(status.scoreName) ? (score) => decimals(score, 2) : tick)}
         ${curve('Loss', 'loss', '--bark', (loss) => decimals(loss, 2))}
       </div>
       ${marks.length === 0 ? nothing : html`<p>Dashed lines: ${moment.closed.flatMap((round) => round.change ?? []).slice(-MOST_CHANGES).join(' ')}</p>`}

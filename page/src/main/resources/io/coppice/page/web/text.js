@@ -10,11 +10,13 @@ export function decimals(number, digits) {
 export const percent = (share, digits = 1) =>
   share == null ? '–' : `${decimals(100 * share, digits)}\u00a0%`;
 
-/** A score in the usual way: R² as a number, shares in percent. */
-export const scoreText = (name, score, digits = 1) => (name === 'R²' ? decimals(score, digits + 1) : percent(score, digits));
+export const isPlain = (name) => name === 'R²' || name === 'AUC';
+
+/** A score in the usual way: R² and AUC as numbers, shares in percent. */
+export const scoreText = (name, score, digits = 1) => (isPlain(name) ? decimals(score, digits + (name === 'AUC' ? 2 : 1)) : percent(score, digits));
 
 /** What a model is judged by, such as 95.1 % accuracy, or R² 0.96. */
-export const judged = (name, score) => (name === 'R²' ? `R² ${scoreText(name, score)}` : `${scoreText(name, score)} ${name}`);
+export const judged = (name, score) => (isPlain(name) ? `${name} ${scoreText(name, score)}` : `${scoreText(name, score)} ${name}`);
 
 /** A density in few digits. */
 export const roughly = (density) => percent(density, density < 0.1 ? 1 : 0);

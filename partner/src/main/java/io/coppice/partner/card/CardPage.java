@@ -9,6 +9,7 @@ import io.coppice.run.user.PlainText;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Resources;
 import java.util.DoubleSummaryStatistics;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
@@ -24,14 +25,14 @@ final class CardPage {
 
   private final StringBuilder html = new StringBuilder(Resources.text(CardPage.class, "card.html"));
 
-  String of(JsonNode card, String summary) {
+  String of(JsonNode card, String summary, List<String> warnings) {
     JsonNode data = card.path("data");
     JsonNode columns = data.path("columns");
     add(
         "<p class=soft>Model card%s</p>",
         card.has("own") ? ". Your own copy: it has figures of your data." : "");
     add("<h1>%s</h1><p>%s</p>", card.path("run"), summary);
-    card.path("warnings").forEach(warning -> add("<p class=warning>%s</p>", warning));
+    warnings.forEach(warning -> add("<p class=warning>%s</p>", warning));
     add("<dl>");
     fact(
         "Predicts",
@@ -87,7 +88,7 @@ final class CardPage {
                 : ""));
     if (!card.has("own")) {
       add(
-          "<p class=soft>The log has only totals. For calibration and all confusions, add <code>--data</code> when you fetch the model.</p>");
+          "<p class=soft>The log has only totals. For thresholds, calibration and the full confusion matrix, add <code>--data</code> when you fetch the model.</p>");
     }
     savings(card.path("pruning"));
     add("<h2>Privacy and origin</h2><dl>");
@@ -163,6 +164,7 @@ final class CardPage {
                   estimate(one.path("precision"))));
       add("</table></figure>");
     }
+    classes.valueStream().filter(one -> one.has("thresholds")).forEach(this::thresholds);
     add("<div class=pictures>");
     if (test.has("confusion") && classes.size() <= MOST_CLASSES) {
       confusion(test.get("confusion"), classes);
@@ -171,6 +173,24 @@ final class CardPage {
       calibration(test.get("calibration"), classes.isEmpty());
     }
     add("</div>");
+  }
+
+  private void thresholds(JsonNode label) {
+    add(
+        "<figure><figcaption>With <code>coppice predict --threshold %s=P</code>, this class is the answer from probability P.</figcaption>",
+        label.path("name"));
+    add(
+        "<table><tr class=soft><th>threshold P<th>recall of %s<th>precision<th>overall accuracy",
+        label.path("name"));
+    for (JsonNode row : label.get("thresholds")) {
+      add(
+          "<tr><th>%s<td>%s<td>%s<td>%s",
+          row.path("threshold"),
+          estimate(row.path("recall")),
+          estimate(row.path("precision")),
+          number(row.path("accuracy")));
+    }
+    add("</table></figure>");
   }
 
   private void confusion(JsonNode counts, JsonNode classes) {

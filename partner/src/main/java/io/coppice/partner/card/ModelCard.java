@@ -11,6 +11,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.LayerStack;
@@ -22,6 +23,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.user.CoppiceVersion;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
+import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
@@ -35,9 +37,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -51,6 +56,7 @@ import java.util.stream.Stream;
 public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhotos> known) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
+  private static final Pattern THRESHOLD = Pattern.compile("(.+)=(\\d*\\.?\\d+)");
   private static final Duration OLD = Duration.ofDays(183);
 
   /** With fewer test samples, even the standard error of the accuracy may exceed 0.05. */
@@ -64,6 +70,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
             .put("round", model.round())
             .put("network", model.architecture().network())
             .put("activeParameters", model.mask().activeParameters())
+            .put("answer", "most probable")
             .put("privacy", model.privacy())
             .put("verification", "Not verified; 'coppice result' does that.");
     json.set("data", model.data().toJson());
@@ -108,7 +115,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
         found ->
             Results.write(
                 found.evaluated(),
-                model.data().classes(),
+                model,
                 json.putObject("public")
                     .put("choseRound", view.isChosenByScore(model.round()))
                     .put("prunedSince", model.mask().density() < found.evaluated().getDensity())));
@@ -238,9 +245,29 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
                         model.mask())));
   }
 
-  /** Opens the model with all that it knows about its training photos. */
+  /**
+   * Sets a threshold for {@link #open}.
+   *
+   * @param option such as {@code ill=0.2}
+   * @throws UserError if it does not suit the model
+   */
+  public void setThreshold(String option) {
+    Matcher parts = THRESHOLD.matcher(option);
+    if (!parts.matches()) {
+      throw UserError.badInput("--threshold is %s; write CLASS=P, such as ill=0.2.", option);
+    }
+    double threshold = Double.parseDouble(parts.group(2));
+    UserError.reading(
+        "--threshold",
+        () -> Thresholds.NONE.with(model.data().classes(), parts.group(1), threshold));
+    json.withObjectProperty("thresholds").put(parts.group(1), threshold);
+  }
+
+  /** Opens the model with its thresholds, and all that it knows about its training photos. */
   public Model open() {
-    return new Model(model, new PhotoChecks(PhotoChecks.brightnessIn(json), known));
+    Model opened = new Model(model, new PhotoChecks(PhotoChecks.brightnessIn(json), known));
+    json.path("thresholds").forEachEntry((name, p) -> opened.setThreshold(name, p.asDouble()));
+    return opened;
   }
 
   /**
@@ -254,7 +281,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     Predictions answers = new Predictions(model, data);
     int[] labelled = answers.labelled();
     checkArgument(labelled.length > 0, "No sample has a label that the model knows.");
-    Results.write(answers, model.data().classes(), json.putObject("own").put("unseen", isUnseen));
+    Results.write(answers, model, json.putObject("own").put("unseen", isUnseen));
     if (data.areResizable()) {
       json.put(PhotoChecks.BRIGHTNESS, PhotoChecks.brightness(model, answers.inputs()));
     }
@@ -271,10 +298,12 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     return json.path(json.at("/own/unseen").asBoolean() ? "own" : "public");
   }
 
-  /** On test data; empty if it is unknown, or the model predicts a number. */
+  /** On test data; empty if it is unknown, as with thresholds, or the model predicts a number. */
   public OptionalDouble accuracy() {
     JsonNode value = test().at("/accuracy/value");
-    return value.isNumber() ? OptionalDouble.of(value.asDouble()) : OptionalDouble.empty();
+    return value.isNumber() && !json.has("thresholds")
+        ? OptionalDouble.of(value.asDouble())
+        : OptionalDouble.empty();
   }
 
   /** Origin and quality, in one sentence. */
@@ -301,7 +330,27 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
 
   /** What speaks against the model. */
   public List<String> warnings() {
-    return json.path("warnings").valueStream().map(text -> "Warning: " + text.asText()).toList();
+    return Stream.concat(
+            json.path("warnings").valueStream().map(text -> "Warning: " + text.asText()),
+            rareClasses().stream())
+        .toList();
+  }
+
+  /** Warnings about rare classes that are seldom the answer, unless a threshold is set. */
+  public List<String> rareClasses() {
+    if (json.has("thresholds")) {
+      return List.of();
+    }
+    if (json.has("answer") || model.offsets().isEmpty()) {
+      return Results.seldomAnswered(test().isMissingNode() ? json.path("own") : test());
+    }
+    int rarest = model.offsets().indexOf(Collections.max(model.offsets()));
+    return List.of(
+        "Warning: The model's card is from an earlier version, whose answers favoured rare classes. Now the most probable class is the answer. To find as many as before, add this to 'coppice predict': %s"
+            .formatted(
+                Results.option(
+                    model.data().classes().get(rarest),
+                    Results.threshold(model, List.of(), rarest))));
   }
 
   /** What to tell somebody who uses the model at this time. */
@@ -310,6 +359,10 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     if (accuracy().isPresent() && test().path("samples").asInt() < FEW) {
       notes.add("So few test samples cannot show whether its probabilities are right.");
     }
+    json.path("thresholds")
+        .forEachEntry(
+            (name, p) ->
+                notes.add("Class %s is the answer from a probability of %s.".formatted(name, p)));
     notes.addAll(warnings());
     Duration age =
         Duration.between(Instant.parse(json.path("trained").asText(now.toString())), now);
@@ -331,7 +384,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
   /** Writes the card for a file that holds the model, and returns the page. */
   public Path writeBeside(Path file) throws IOException {
     String text = json.put("sha256", digest(file)).toPrettyString();
-    String html = new CardPage().of(JSON.readTree(text), summary());
+    String html = new CardPage().of(JSON.readTree(text), summary(), warnings());
     Path page = Path.of(file + ".card.html");
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
     WholeFile.write(page, part -> Files.writeString(part, html));

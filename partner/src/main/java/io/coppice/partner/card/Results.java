@@ -1,18 +1,29 @@
 package io.coppice.partner.card;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.Thresholds;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.user.Figures;
+import io.coppice.run.user.Shell;
 import io.coppice.schemas.RoundEvaluated;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.IntToDoubleFunction;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
@@ -25,10 +36,20 @@ final class Results {
   private static final int MOST_BINS = 10;
   private static final int LEAST_PER_BIN = 20;
 
+  private static final int MOST_RARE = 5;
+  private static final int LEAST_OF_CLASS = 5;
+
+  /**
+   * Times an even share. One of two classes gets such a threshold if the other is twice as
+   * frequent.
+   */
+  private static final double RARE = 0.84;
+
   private Results() {}
 
   /** From the log. Its counts per class give the confusion matrix only for two classes. */
-  static void write(RoundEvaluated test, List<String> names, ObjectNode json) {
+  static void write(RoundEvaluated test, TrainedModel model, ObjectNode json) {
+    List<String> names = model.data().classes();
     int samples = test.getSamples();
     json.put("samples", samples);
     switch (EvaluationRecords.answers(test).orElse(null)) {
@@ -37,7 +58,7 @@ final class Results {
         json.put("guessing", numbers.distance());
       }
       case ClassMetrics classes -> {
-        classes(classes, names, json);
+        classes(classes, model, json);
         List<Integer> right = classes.correct();
         if (names.size() == 2) {
           json.putPOJO(
@@ -57,11 +78,11 @@ final class Results {
   }
 
   /** From the owner's data, with at least one labelled sample. */
-  static void write(Predictions answers, List<String> names, ObjectNode json) {
+  static void write(Predictions answers, TrainedModel model, ObjectNode json) {
     int[] all = answers.labelled();
     Dataset data = answers.inputs();
     json.put("samples", all.length).put("leftOut", data.size() - all.length);
-    if (names.isEmpty()) {
+    if (model.data().classes().isEmpty()) {
       mean(all, answers::error, json.putObject("meanAbsoluteError"));
       Target target = data.target().orElseThrow();
       calibration(
@@ -71,7 +92,8 @@ final class Results {
           json);
       return;
     }
-    classes(answers.classMetrics(), names, json);
+    classes(answers.classMetrics(), model, json);
+    tryThresholds(answers, json.get("classes"));
     json.put("meanConfidence", answers.meanConfidence(all))
         .putPOJO("confusion", answers.confusion());
     calibration(
@@ -81,19 +103,89 @@ final class Results {
         json);
   }
 
-  private static void classes(ClassMetrics found, List<String> names, ObjectNode json) {
+  private static void classes(ClassMetrics found, TrainedModel model, ObjectNode json) {
+    List<String> names = model.data().classes();
     share(found.accuracy(), json.get("samples").asInt(), json.putObject("accuracy"));
     json.put("guessing", found.share(found.largest()));
     found.auc().ifPresent(auc -> json.put("auc", auc));
     for (int c = 0; c < names.size(); c++) {
       int samples = found.samples().get(c);
-      int predicted = found.predicted().get(c);
-      double right = found.correct().get(c);
       ObjectNode one =
           json.withArray("classes").addObject().put("name", names.get(c)).put("samples", samples);
-      share(right / samples, samples, one.putObject("recall"));
-      share(right / predicted, predicted, one.putObject("precision"));
+      shares(found, c, one);
+      double threshold = threshold(model, found.samples(), c);
+      if (samples > 0 && threshold < RARE / names.size()) {
+        one.put("threshold", threshold);
+      }
     }
+  }
+
+  /**
+   * The lowest probability at which the class weights would make a class the answer. For a run
+   * without any, they are 1 / sqrt(samples).
+   */
+  static double threshold(TrainedModel model, List<Integer> samples, int label) {
+    int classes = model.data().classes().size();
+    float[] logits = new float[classes];
+    boolean isWeighted = !model.offsets().isEmpty();
+    for (int c = 0; c < classes; c++) {
+      logits[c] = (float) (isWeighted ? -model.offsets().get(c) : Math.log(samples.get(c)) / 2);
+    }
+    Loss loss = isWeighted && classes == 2 ? model.loss() : Loss.SOFTMAX_CROSS_ENTROPY;
+    return Moments.rounded(loss.probability(logits, 0, classes, label), 2);
+  }
+
+  /** What thresholds would give, for the rare classes, or for the rarer of two. */
+  private static void tryThresholds(Predictions answers, JsonNode classes) {
+    IntStream.range(0, classes.size())
+        .filter(c -> classes.size() == 2 || classes.get(c).has("threshold"))
+        .boxed()
+        .sorted(Comparator.comparingInt(c -> classes.get(c).get("samples").asInt()))
+        .filter(c -> classes.get(c).get("samples").asInt() > 0)
+        .limit(classes.size() == 2 ? 1 : MOST_RARE)
+        .forEach(c -> tryThresholds(answers, c, (ObjectNode) classes.get(c)));
+  }
+
+  private static void tryThresholds(Predictions answers, int label, ObjectNode json) {
+    double advised = json.path("threshold").asDouble(0.5);
+    for (double p :
+        DoubleStream.of(advised, 0.05, 0.1, 0.2, 0.3, 0.5, 0.7).distinct().sorted().toArray()) {
+      ClassMetrics found = answers.classMetrics(new Thresholds(Map.of(label, p)));
+      ObjectNode row = json.withArray("thresholds").addObject().put("threshold", p);
+      shares(found, label, row.put("accuracy", found.accuracy()));
+    }
+  }
+
+  private static void shares(ClassMetrics found, int label, ObjectNode json) {
+    int samples = found.samples().get(label);
+    int predicted = found.predicted().get(label);
+    double right = found.correct().get(label);
+    share(right / samples, samples, json.putObject("recall"));
+    share(right / predicted, predicted, json.putObject("precision"));
+  }
+
+  /** At most one warning, about the rare classes of which a test has missed most samples. */
+  static List<String> seldomAnswered(JsonNode test) {
+    List<String> recalls = new ArrayList<>();
+    List<String> options = new ArrayList<>();
+    for (JsonNode one : test.path("classes")) {
+      double recall = one.at("/recall/value").asDouble(1);
+      if (one.has("threshold") && recall < 0.5 && one.get("samples").asInt() >= LEAST_OF_CLASS) {
+        recalls.add("%.0f %% of class %s".formatted(100 * recall, one.get("name").asText()));
+        options.add(option(one.get("name").asText(), one.get("threshold").asDouble()));
+      }
+    }
+    return recalls.isEmpty()
+        ? List.of()
+        : List.of(
+            "Warning: The model finds only %s, because a rare class is seldom the most probable one. To find more, with more false alarms, add this to 'coppice predict': %s"
+                .formatted(
+                    Figures.list(recalls, MOST_RARE),
+                    String.join(" ", options.stream().limit(MOST_RARE).toList())));
+  }
+
+  static String option(String name, double threshold) {
+    return "--threshold " + Shell.quoted(name) + "=" + Notation.plain(threshold);
   }
 
   /** A reliability diagram, with equally many samples in each bin. */

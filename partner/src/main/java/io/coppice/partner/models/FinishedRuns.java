@@ -10,7 +10,6 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
-import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
@@ -192,7 +191,7 @@ final class FinishedRuns {
   private int chooseRound(RunView view) {
     RunDefinition run = view.run();
     int last = view.lastClosedRound();
-    int best = view.bestRound().map(RoundProgress::round).orElse(last);
+    int best = view.resultRound();
     boolean isLastDispensable =
         last > 0 && run.algorithm().predictsAfter(run, last - 1) && !run.newMaskAfter(last);
     return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;

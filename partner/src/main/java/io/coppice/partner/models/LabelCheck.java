@@ -62,7 +62,8 @@ public final class LabelCheck {
     }
     RunModel model = TrainedModels.best(log, view);
     List<String> classes = run.dataSpec().classes();
-    try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
+    try (Evaluator evaluator =
+        new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets())) {
       Dataset fitted = agreed.fitToTrain(data);
       Metrics own =
           evaluator

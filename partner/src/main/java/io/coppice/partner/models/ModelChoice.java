@@ -76,6 +76,7 @@ record ModelChoice(
       settle(name, "common", objection.or(() -> loss));
     }
 
+    common.rareClasses().forEach(say);
     Optional<String> settled = store.bestOf(series);
     ModelCard adapted = canCompare ? adaptation.get().map(common::adapted).orElse(null) : null;
     objection =
@@ -151,7 +152,7 @@ record ModelChoice(
     if (!after.classes().containsAll(before.classes())) {
       return Optional.of("lacks some of its classes");
     }
-    // Offsets change no predicted class, so no score shows them. Runs with noise have none.
+    // Offsets shift all probabilities, which a score may not show. Runs with noise have none.
     if (after.classes().equals(before.classes())
         && !offered.model().offsets().equals(old.model().offsets())
         && !offered.json().path("differentialPrivacy").asBoolean()) {

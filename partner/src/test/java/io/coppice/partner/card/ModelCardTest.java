@@ -2,8 +2,11 @@ package io.coppice.partner.card;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -12,12 +15,14 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
+import io.coppice.learning.predict.Model;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import org.junit.jupiter.api.Test;
@@ -28,6 +33,10 @@ class ModelCardTest {
   @TempDir private Path directory;
 
   private static ModelCard card(float weight) {
+    return card(weight, List.of());
+  }
+
+  private static ModelCard card(float weight, List<Double> offsets) {
     Architecture network = new Architecture("logistic", 1, 1, 1, 2);
     DataSpec data =
         DataSpec.ofTable(
@@ -45,7 +54,7 @@ class ModelCardTest {
             Mask.full(network.layout()),
             new float[] {weight, 0, 0, 0},
             "",
-            List.of()));
+            offsets));
   }
 
   @Test
@@ -73,6 +82,60 @@ class ModelCardTest {
         .doesNotContain("<script>");
     assertThat(ModelCard.read(file).json().at("/own/confusion")).hasToString("[[10,0],[10,20]]");
     assertThat(ModelCard.read(file).accuracy()).hasValue(0.75);
+  }
+
+  /** The weights favour the first class threefold. At x = 0.7, its probability is 0.4. */
+  private static ModelCard weighted() {
+    return card(1, List.of(Math.log(3), 0.0));
+  }
+
+  @Test
+  void aRareClassThatIsSeldomTheAnswerGetsAThresholdThatWorks() throws IOException {
+    String rows =
+        "x,label\n" + "0.7,<script>\n".repeat(8) + "0.7,well\n".repeat(12) + "-3,well\n".repeat(80);
+    Dataset data = Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST);
+    ModelCard card = weighted();
+
+    assertThat(card.testOn(data, true)).startsWith("accuracy 0.9200");
+    assertThat(card.warnings())
+        .singleElement(STRING)
+        .contains("only 0 % of class <script>")
+        .endsWith("--threshold '<script>'=0.25");
+    assertThat(card.write(directory.resolve("m.onnx")))
+        .content(UTF_8)
+        .contains("<th>0.25<td>1.00 (0.676 to 1.00)<td>0.400 (0.219 to 0.613)<td>0.880");
+    try (Model model = card.open()) {
+      assertThat(model.predict(Map.of("x", 0.7)).label()).isEqualTo("well");
+      model.setThreshold("well", 0.7);
+      assertThat(model.predict(Map.of("x", 0.7)).label()).isEqualTo("<script>");
+    }
+    card.setThreshold("<script>=0.25");
+    assertThat(card.warnings()).isEmpty();
+    try (Model model = card.open()) {
+      assertThat(model.predict(Map.of("x", 0.7)).label()).isEqualTo("<script>");
+      assertThat(model.predict(Map.of("x", -3)).label()).isEqualTo("well");
+      assertThat(model.predictAll(data).outputs().score()).isEqualTo("accuracy 0.8800");
+    }
+  }
+
+  @Test
+  void aWrongThresholdIsRefused() {
+    assertThatThrownBy(() -> card(1).setThreshold("0.2")).hasMessageContaining("write CLASS=P");
+    assertThatThrownBy(() -> card(1).setThreshold("ill=0.2")).hasMessageContaining("no class ill");
+    assertThatThrownBy(() -> card(1).setThreshold("well=20")).hasMessageContaining("below 1");
+  }
+
+  @Test
+  void theCardOfAnEarlierVersionSaysThatTheAnswersHaveChanged() throws IOException {
+    Path file = directory.resolve("m.onnx");
+    ModelCard card = weighted();
+    card.json().remove("answer");
+    card.write(file);
+
+    assertThat(ModelCard.read(file).warnings())
+        .singleElement(STRING)
+        .contains("earlier version")
+        .endsWith("=0.25");
   }
 
   @Test

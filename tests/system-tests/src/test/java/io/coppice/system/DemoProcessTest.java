@@ -1,5 +1,6 @@
 package io.coppice.system;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -68,6 +70,37 @@ class DemoProcessTest {
     theLogHolds(directory);
   }
 
+  /** The network learns the noise of 30 columns by heart, so its last round is not its best. */
+  @Test
+  void allCommandsTakeTheBestRound() throws Exception {
+    Random random = new Random(1);
+    List<String> rows = new ArrayList<>();
+    rows.add(IntStream.range(0, 30).mapToObj(c -> "x" + c).collect(joining(",", "", ",target")));
+    for (int row = 0; row < 400; row++) {
+      double[] cells = random.doubles(31).toArray();
+      cells[30] = cells[0] + cells[30] / 2;
+      rows.add(Arrays.stream(cells).mapToObj(String::valueOf).collect(joining(",")));
+    }
+    Path table = Files.write(temporary.resolve("noise.csv"), rows);
+    String log = "--dir=" + temporary.resolve("run");
+    CommandRun.output(
+        "demo",
+        "--data=" + table,
+        log,
+        "--agents=2",
+        "--rounds=12",
+        "--pruning=none",
+        "--local-steps=50",
+        "--set=evaluation.every=1");
+
+    String result = CommandRun.output("result", log, "--out=" + temporary.resolve("result"));
+    String round = result.replaceFirst("(?s).*best model, (after round \\d+).*", "$1");
+    assertThat(round).matches("after round \\d+").isNotEqualTo("after round 11");
+    assertThat(CommandRun.of("predict", log, "--data=" + table).err()).contains(round + ":");
+    assertThat(CommandRun.output("model", "export", log, "--out=" + temporary.resolve("m.onnx")))
+        .contains(round + ":");
+  }
+
   /** The dose raises the pressure at two sites, and lowers it at the third. */
   @Test
   void eachSiteKeepsTheModelThatSuitsIt() throws Exception {
@@ -79,7 +112,10 @@ class DemoProcessTest {
       float pressure = (site.endsWith("odd") ? 1 - dose : dose) + random.nextFloat() / 10;
       rows.add(site + "," + dose + "," + random.nextInt(20, 80) + "," + pressure);
     }
-    Path table = Files.write(temporary.resolve("sites.csv"), rows);
+    Path table = Files.createDirectory(temporary.resolve("sites"));
+    Files.write(table.resolve("train.csv"), rows.subList(0, 961));
+    rows.subList(1, 961).clear();
+    Files.write(table.resolve("test.csv"), rows);
     Path report = temporary.resolve("report.json");
     List<String> call = new ArrayList<>(List.of("demo", "--partition=by:site", "--rounds=5"));
     call.addAll(

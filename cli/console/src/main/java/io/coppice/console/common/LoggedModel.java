@@ -8,6 +8,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.util.Optional;
@@ -21,19 +22,25 @@ public final class LoggedModel {
    * Folds a run's model, and makes its card.
    *
    * @param runId the run; the newest if it is empty
-   * @param round the round after which to take the model; empty for the newest model, or the best
-   *     one after early stopping
+   * @param round the round after which to take the model; empty for the best model of a finished
+   *     run, or else the newest
    * @throws UserError if the run or the model does not exist
    */
-  public static ModelCard find(OpenLog open, Optional<String> runId, Optional<Integer> round) {
+  public static ModelCard find(OpenLog open, Optional<String> runId, Optional<Integer> round)
+      throws InterruptedException {
     String name = runId.map(id -> " " + id).orElse("");
     RunDefinition run =
         open.log().runs().reversed().stream()
             .filter(one -> runId.map(one.id()::equals).orElseGet(one.algorithm()::trainsNetwork))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
-    RunView view = RunView.of(open.log(), run);
-    return ModelCard.of(find(open, run, round.or(view::roundBeforeStall)), open.log(), view);
+    RunView view = RunView.of(open.log(), run).settled(open.log());
+    Optional<Integer> best =
+        view.finished()
+            .filter(_ -> !view.isArchived())
+            .flatMap(_ -> view.bestRound())
+            .map(RoundProgress::round);
+    return ModelCard.of(find(open, run, round.or(() -> best)), open.log(), view);
   }
 
   /** Folds the model of a run. */

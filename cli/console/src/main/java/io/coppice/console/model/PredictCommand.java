@@ -65,6 +65,9 @@ public final class PredictCommand extends Subcommand {
   @Option(names = "--crops", paramLabel = "DIR")
   private Path crops;
 
+  @Option(names = "--threshold", paramLabel = "CLASS=P")
+  private List<String> thresholds = new ArrayList<>();
+
   @Option(names = "--predictions", paramLabel = "FILE")
   private String predictions;
 
@@ -140,7 +143,7 @@ public final class PredictCommand extends Subcommand {
   private CurrentModel readModel() throws Exception {
     boolean isChosen = isChosen();
     partner = isChosen ? chosen.file().flatMap(ModelStore::around) : ModelStore.near(Path.of(""));
-    Consumer<ModelCard> prepare = card -> {};
+    Consumer<ModelCard> prepare = card -> thresholds.forEach(card::setThreshold);
     CurrentModel model;
     if (!isChosen && partner.isPresent()) {
       ModelStore store = partner.get();

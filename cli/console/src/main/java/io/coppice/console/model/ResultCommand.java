@@ -93,8 +93,7 @@ public final class ResultCommand extends Subcommand {
         assess(view);
         return;
       }
-      TrainedModel model =
-          recompute(open, run, best.map(RoundProgress::round).orElse(view.lastClosedRound()));
+      TrainedModel model = recompute(open, run, view.resultRound());
       Path file = directory.resolve("model.onnx");
       ModelCard card =
           ModelCard.of(model, open.log(), view)
@@ -114,6 +113,7 @@ public final class ResultCommand extends Subcommand {
       out.printf("%s: its model card.%n", page);
       run.algorithm().remarks(run, model).forEach(out::println);
       score.ifPresent(text -> out.printf("On %s, only for you: %s.%n", data, text));
+      card.rareClasses().forEach(out::println);
       assess(view);
     }
   }
@@ -163,7 +163,7 @@ public final class ResultCommand extends Subcommand {
 
   /** Only PyTorch can compute such a network, so it also gives it the weights. */
   private void explainWeights(RunView view, Optional<RoundProgress> best, Path proof) {
-    int round = best.map(RoundProgress::round).orElse(view.lastClosedRound());
+    int round = view.resultRound();
     out.printf(
         "The %s model is that after round %d%s. %s has its weights, and everything that proves it."
             + " In Python:%n  coppice.open(\"%s\").load(model, %d)%n",

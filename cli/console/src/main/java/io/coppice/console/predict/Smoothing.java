@@ -6,8 +6,8 @@ import java.util.Deque;
 import java.util.Objects;
 
 /**
- * A majority vote over the frames of the last half second. Votes respect class weights, which the
- * mean of probabilities would not.
+ * A majority vote over the frames of the last half second. Votes respect thresholds, which the mean
+ * of probabilities would not.
  */
 final class Smoothing {
 

@@ -187,13 +187,12 @@ public record Demo(
     say("Watch it in a browser: %s/#/run/%s%n", federation.page(), defined.id());
     try (RunView view = new RunView(log, defined)) {
       federation.train(view, shares, data.link(), out);
-      int round = view.roundBeforeStall().orElse(view.lastClosedRound());
-      TrainedModel model =
-          TrainedModels.of(log, defined, RunModels.after(round, log, defined).orElseThrow());
+      TrainedModel model = TrainedModels.of(log, defined, TrainedModels.best(log, view));
       Summary summary = Summary.of(view, model);
       summary.print(view, out);
       ObjectNode json = summary.json(view, data.toString());
       describeModel(defined, model, json);
+      ModelCard.of(model, log, view).rareClasses().forEach(out::println);
       verify(log, defined);
       if (defined.algorithm().solvesHead()) {
         keepPhotoModel(log, view, model, data.test());

@@ -94,7 +94,9 @@ record Summary(
   }
 
   private static Optional<MetricsSummary> best(RunView view) {
-    return view.roundBeforeStall().flatMap(_ -> view.bestRound()).flatMap(RoundProgress::verdict);
+    return view.bestRound()
+        .filter(best -> best.round() < view.lastClosedRound())
+        .flatMap(RoundProgress::verdict);
   }
 
   void print(RunView view, PrintWriter out) {

@@ -130,10 +130,7 @@ public final class CFile {
             String.join("\n *   ", inputs),
             classes.isEmpty()
                 ? "The output is the predicted number, in its unit."
-                : "The output has a logit for each class. The result is the index of the "
-                    + (model.offsets().isEmpty()
-                        ? "highest."
-                        : "predicted class,\n * which favours rare ones as the class weights did."),
+                : "The output has a logit for each class. The result is the index of the highest.",
             int8 ? "signed char" : "float",
             functions(),
             constants,

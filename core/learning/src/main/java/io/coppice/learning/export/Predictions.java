@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -34,14 +35,23 @@ public final class Predictions {
   private final int[] predicted;
   private final double[][] values;
 
+  /** Answers with the class weights left in. They show more about rare classes. */
+  private final int[] favoured;
+
   /**
    * @param data as they were read; they need no labels
    * @throws IllegalArgumentException if they do not fit the model
    */
   public Predictions(TrainedModel model, Dataset data) {
+    this(model, data, Thresholds.NONE);
+  }
+
+  /** The same with answers that follow thresholds. */
+  public Predictions(TrainedModel model, Dataset data, Thresholds thresholds) {
     LayerStack stack = model.architecture().stack();
     inputs = data.fitToPredict(model.data(), stack.input());
     predicted = new int[inputs.size()];
+    favoured = new int[inputs.size()];
     values = new double[inputs.size()][];
     int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack);
     try (Predictor predictor = model.predictor(batch, KernelPolicy.USUAL)) {
@@ -51,8 +61,9 @@ public final class Predictions {
           predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
           predictor.compute();
         }
-        predicted[i] = predictor.predicted(at);
         values[i] = values(predictor, at, inputs.target());
+        predicted[i] = thresholds.answer(values[i], predictor.predicted(at));
+        favoured[i] = predictor.favoured(at);
       }
     }
   }
@@ -122,8 +133,12 @@ public final class Predictions {
 
   /** The labelled samples by true class, then by predicted class. */
   public int[][] confusion() {
+    return confusion(i -> predicted[i]);
+  }
+
+  private int[][] confusion(IntUnaryOperator answer) {
     int[][] counts = new int[inputs.classes()][inputs.classes()];
-    Arrays.stream(labelled()).forEach(i -> counts[inputs.label(i)][predicted[i]]++);
+    Arrays.stream(labelled()).forEach(i -> counts[inputs.label(i)][answer.applyAsInt(i)]++);
     return counts;
   }
 
@@ -131,7 +146,7 @@ public final class Predictions {
    * The numbers of two classes that are clearly more often taken for each other than recognised.
    */
   public Optional<List<Integer>> swappedLabels() {
-    int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion();
+    int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion(i -> favoured[i]);
     double[] sizes = Stream.of(counts).mapToDouble(row -> IntStream.of(row).sum()).toArray();
     for (int a = 0; a < counts.length; a++) {
       for (int b = 0; b < a; b++) {
@@ -163,7 +178,9 @@ public final class Predictions {
     for (int i : labelled()) {
       excess.merge(
           sources[i],
-          (error(i) - other.error(i) - allowed) / (balances ? sizes.get(inputs.label(i)) : 1),
+          balances
+              ? (miss(i) - other.miss(i) - allowed) / sizes.get(inputs.label(i))
+              : error(i) - other.error(i) - allowed,
           Double::sum);
     }
     double squares = excess.values().stream().mapToDouble(x -> x * x).sum();
@@ -172,9 +189,18 @@ public final class Predictions {
         : excess.values().stream().mapToDouble(x -> x).sum() / Math.sqrt(squares);
   }
 
+  private int miss(int sample) {
+    return inputs.isKnown(sample) && favoured[sample] == inputs.label(sample) ? 0 : 1;
+  }
+
   /** Of at least one labelled sample; without AUC. */
   public ClassMetrics classMetrics() {
-    int[][] counts = confusion();
+    return classMetrics(Thresholds.NONE);
+  }
+
+  /** What {@link #classMetrics()} would be with thresholds. */
+  public ClassMetrics classMetrics(Thresholds thresholds) {
+    int[][] counts = confusion(i -> thresholds.answer(values[i], predicted[i]));
     Function<IntFunction<Integer>, List<Integer>> byClass =
         count -> IntStream.range(0, counts.length).mapToObj(count).toList();
     return new ClassMetrics(

@@ -27,8 +27,8 @@ import java.util.Optional;
  * @param data how classes are numbered and features scaled
  * @param parameters all parameters, in layout order, pruned ones with any value; not copied
  * @param privacy sentences on how noise protects its training data; empty if it does not
- * @param offsets by how much class weights have raised each logit; empty without them. They count
- *     for the predicted class, but not for probabilities
+ * @param offsets by how much class weights have raised each logit; empty without them. Answers and
+ *     probabilities are corrected for them
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record TrainedModel(

@@ -12,8 +12,8 @@ import java.util.Optional;
 
 /**
  * The last part of an ONNX graph that was trained with class weights. It corrects the output, so
- * that probabilities are true, and adds a second one with the class that the weights favour. An
- * import removes it again, so training continues from the weights as they were.
+ * that probabilities are true, and adds a second one with the most probable class. An import
+ * removes it again, so training continues from the weights as they were.
  */
 public final class CalibrationGraph {
 
@@ -67,10 +67,10 @@ public final class CalibrationGraph {
         };
     rename(graph, node("Reshape", result, node("Shape", WEIGHTED)), output);
     if (offsets.size() == 1) {
-      node("Cast", node("Greater", logits, constant(List.of(0.0))));
+      node("Cast", node("Greater", moved, constant(List.of(0.0))));
       last().addAttribute(Protos.integer("to", DataType.INT64_VALUE));
     } else {
-      node("ArgMax", logits);
+      node("ArgMax", moved);
       last().addAttribute(Protos.integer("axis", 1));
     }
     last().setOutput(0, "predicted_class");

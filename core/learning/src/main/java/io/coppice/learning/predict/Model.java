@@ -14,6 +14,7 @@ import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
+import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.predict.PhotoChecks.Pixels;
 import io.coppice.learning.solve.KnownPhotos;
@@ -49,6 +50,7 @@ public final class Model implements AutoCloseable {
   /** The features that tell an unknown photo. */
   private final int[] used;
 
+  private Thresholds thresholds = Thresholds.NONE;
   private boolean isClosed;
 
   /** For Coppice's own commands; other programs call {@link #open}. */
@@ -100,6 +102,21 @@ public final class Model implements AutoCloseable {
     } catch (IOException e) {
       return OptionalDouble.empty();
     }
+  }
+
+  /**
+   * Makes a class the answer once its probability reaches a threshold, and never below that. A low
+   * threshold finds more of a rare class, with more false alarms. The model's card shows both.
+   *
+   * @param threshold above 0 and below 1
+   * @throws IllegalArgumentException if it is not, or the model has no such class
+   */
+  public synchronized void setThreshold(String label, double threshold) {
+    thresholds = thresholds.with(model.data().classes(), label, threshold);
+  }
+
+  synchronized Thresholds thresholds() {
+    return thresholds;
   }
 
   /** The columns that each row must have; empty unless the model takes a table. */
@@ -272,7 +289,8 @@ public final class Model implements AutoCloseable {
     predictor.read(inputs);
     predictor.compute();
     double[] outputs = Predictions.values(predictor, 0, model.data().target());
-    Prediction answer = Prediction.of(model.data(), predictor.predicted(0), outputs, warnings);
+    int predicted = thresholds.answer(outputs, predictor.predicted(0));
+    Prediction answer = Prediction.of(model.data(), predicted, outputs, warnings);
     boolean isKnown =
         checks.known().map(known -> known.isKnown(predictor.features(), used)).orElse(true);
     return isKnown ? answer : answer.warning(Prediction.UNLIKE);

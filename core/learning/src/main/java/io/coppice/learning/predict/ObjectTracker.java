@@ -4,6 +4,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.Images;
+import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.motion.Motion;
 import io.coppice.learning.motion.Track;
 import io.coppice.learning.motion.Tracks;
@@ -109,7 +110,8 @@ public final class ObjectTracker {
       // A near object shows more than a distant one.
       own.votes.add(
           model == null ? UNNAMED : model.predictObject(frame, box, step),
-          Math.sqrt(box.area()) * (box.touches(frame.box()) ? CUT_OFF : 1));
+          Math.sqrt(box.area()) * (box.touches(frame.box()) ? CUT_OFF : 1),
+          model == null ? Thresholds.NONE : model.thresholds());
       own.votedAt = millis;
     }
     Prediction vote = own.votes.result();

@@ -21,7 +21,7 @@ public final class PredictedData {
 
   PredictedData(TrainedModel trained, Dataset data, Model judge) {
     model = trained.data();
-    outputs = new Predictions(trained, data);
+    outputs = new Predictions(trained, data, judge.thresholds());
     rows = TableSamples.of(data).map(table -> new NewRows(table, model));
     images =
         IntStream.range(0, data.samples().areImages() ? data.size() : 0)

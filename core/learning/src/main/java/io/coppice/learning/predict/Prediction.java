@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * What a model says about one row or image. An input without content gets no answer, only a
  * warning. Immutable.
  *
- * @param label the predicted class; null if the model predicts a number, or gives no answer. With
- *     class weights, a rare class can win without the highest probability. It is {@code unknown}
- *     for a photo that is {@linkplain #isUnknown unlike the training data}
+ * @param label the most probable class, unless a {@linkplain Model#setThreshold threshold} is set;
+ *     null if the model predicts a number, or gives no answer. It is {@code unknown} for a photo
+ *     that is {@linkplain #isUnknown unlike the training data}
  * @param probabilities of all classes, each in [0, 1], in the model's order; empty without a label
  * @param value the predicted number, in the unit of the training data; null if the model predicts a
  *     class, or gives no answer

@@ -1,5 +1,6 @@
 package io.coppice.learning.predict;
 
+import io.coppice.learning.export.Thresholds;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,7 +18,7 @@ final class Votes {
   private String leader = "";
   private Prediction result = Prediction.EMPTY;
 
-  void add(Prediction vote, double weight) {
+  void add(Prediction vote, double weight, Thresholds thresholds) {
     count++;
     if (!vote.isAnswered()) {
       result = total == 0 ? vote : result;
@@ -31,6 +32,9 @@ final class Votes {
     String best =
         means.entrySet().stream().max(Map.Entry.comparingByValue()).orElseThrow().getKey();
     leader = means.get(best) > LEAD * means.getOrDefault(leader, 0.0) ? best : leader;
+    List<String> names = List.copyOf(means.keySet());
+    double[] probabilities = means.values().stream().mapToDouble(p -> p).toArray();
+    leader = names.get(thresholds.answer(probabilities, names.indexOf(leader)));
     List<String> usual =
         warnings.keySet().stream().filter(text -> 2 * warnings.get(text) > total).toList();
     result =

@@ -42,7 +42,7 @@ public final class Evaluator implements AutoCloseable {
     this.fitting = new FittingNetwork(architecture, loss, batchSize, KernelPolicy.USUAL, false);
   }
 
-  /** Subtracts these {@link Loss#offsets} for the loss. Predicted classes stay as they are. */
+  /** Subtracts these {@link Loss#offsets} from the logits. */
   public Evaluator calibrated(List<Double> byClass) {
     offsets = byClass;
     return this;
@@ -74,8 +74,8 @@ public final class Evaluator implements AutoCloseable {
     double lossSum = 0;
     for (int from = 0; from < all.length; from += batchSize) {
       batch.infer(data, all, from, Math.min(batchSize, all.length - from));
-      batch.addTo(sheet);
       batch.calibrate(offsets);
+      batch.addTo(sheet);
       lossSum += batch.lossSum();
     }
     return new Evaluation(sheet.metrics(), lossSum / all.length, all.length);

@@ -53,7 +53,7 @@ public final class Predictor implements AutoCloseable {
     }
   }
 
-  /** Subtracts these {@link Loss#offsets} for probabilities. Predicted classes stay as they are. */
+  /** Subtracts these {@link Loss#offsets} for probabilities and predicted classes. */
   public Predictor calibrated(List<Double> byClass) {
     offsets = byClass;
     return this;
@@ -129,16 +129,25 @@ public final class Predictor implements AutoCloseable {
     return network.input(architecture.stack().parameterised().getLast().layer().name());
   }
 
-  /** The class with the highest logit. On ties the first. */
+  /** The most probable class. On ties the first. */
   public int predicted(int sample) {
+    return LabelledBatch.highest(corrected(sample), 0, classes());
+  }
+
+  /** The class with the highest logit, where class weights favour the rare ones. */
+  public int favoured(int sample) {
     return LabelledBatch.highest(logits, at(sample), architecture.classes());
   }
 
   /** The probability of a class ({@link Loss#probability}), in [0, 1]. */
   public double probability(int sample, int label) {
+    return loss.probability(corrected(sample), 0, classes(), label);
+  }
+
+  private float[] corrected(int sample) {
     float[] own = Arrays.copyOfRange(logits, at(sample), at(sample) + classes());
     LabelledBatch.subtract(offsets, own);
-    return loss.probability(own, 0, own.length, label);
+    return own;
   }
 
   private int at(int sample) {

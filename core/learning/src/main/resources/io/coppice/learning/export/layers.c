@@ -91,12 +91,12 @@ static void cp_move(const float *x, float *y, int count, const int *sources) {
   for (int i = 0; i < count; i++) y[i] = sources[i] < 0 ? 0 : x[sources[i]];
 }
 
-/* Class weights count for the answer, but not for the logits. */
+/* Corrects the logits for class weights, and returns the most probable class. */
 static int cp_answer(const float *x, float *y, int count, const float *offsets) {
   int best = 0;
   for (int i = 0; i < count; i++) {
     y[i] = x[i] - (offsets ? offsets[i] : 0);
-    if (x[i] > x[best]) best = i;
+    if (y[i] > y[best]) best = i;
   }
   return best;
 }

@@ -146,7 +146,7 @@ class CFileTest {
 
   @ParameterizedTest
   @ValueSource(doubles = {-20, 20})
-  void classWeightsCountForTheAnswerButNotForTheLogits(double offset) throws Exception {
+  void answerAndLogitsAreCorrectedForClassWeights(double offset) throws Exception {
     TrainedModel model = TestModels.of(new Architecture("logistic", 4, 1, 1, 2), 3);
     compare(TestModels.weighted(model, model.loss(), List.of(1.0, offset)), false);
   }
@@ -252,12 +252,13 @@ class CFileTest {
 
     try (Predictor engine =
         new Predictor(
-            model.architecture(),
-            model.loss(),
-            model.parameters(),
-            model.mask(),
-            1,
-            KernelPolicy.USUAL)) {
+                model.architecture(),
+                model.loss(),
+                model.parameters(),
+                model.mask(),
+                1,
+                KernelPolicy.USUAL)
+            .calibrated(model.offsets())) {
       engine.read(prepared);
       engine.compute();
       assertThat(lines)

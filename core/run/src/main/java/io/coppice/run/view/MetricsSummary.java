@@ -15,6 +15,7 @@ import io.coppice.run.log.EvaluationRecords;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Optional;
@@ -166,12 +167,13 @@ public final class MetricsSummary {
   }
 
   /**
-   * The figure to compare models by, at most 1: accuracy, balanced accuracy where a class is rare,
-   * or R² of predicted numbers.
+   * The figure to compare models by, at most 1: accuracy, or R² of predicted numbers. A rare class
+   * is seldom the most probable one, so then it is the AUC, or else the balanced accuracy.
    */
   public double score() {
     return switch (answers) {
-      case ClassMetrics classes when classes.rare().isPresent() -> classes.balancedAccuracy();
+      case ClassMetrics classes when classes.rare().isPresent() ->
+          classes.auc().orElse(classes.balancedAccuracy());
       case null, default -> EvaluationRecords.accuracy(evaluated);
     };
   }
@@ -179,7 +181,8 @@ public final class MetricsSummary {
   /** The name of {@link #score}. */
   public String scoreName() {
     return switch (answers) {
-      case ClassMetrics classes when classes.rare().isPresent() -> "balanced accuracy";
+      case ClassMetrics classes when classes.rare().isPresent() ->
+          classes.auc().isPresent() ? "AUC" : "balanced accuracy";
       case NumberMetrics _ -> "R²";
       case null, default -> "accuracy";
     };
@@ -257,6 +260,9 @@ public final class MetricsSummary {
   private double standardError() {
     return switch (answers) {
       case NumberMetrics _ -> (1 - score()) * Math.sqrt(2.0 / samples());
+      // An upper bound (Birnbaum and Klose, 1957).
+      case ClassMetrics classes when classes.rare().isPresent() && classes.auc().isPresent() ->
+          Math.sqrt(variance(score(), Collections.min(classes.samples())));
       case ClassMetrics classes when classes.rare().isPresent() -> {
         DoubleSummaryStatistics variances =
             IntStream.range(0, classes.samples().size())

@@ -780,12 +780,9 @@ public final class RunView implements AutoCloseable {
         .max(BY_SCORE);
   }
 
-  /** The best round of a run that stopped itself, whose last model may be clearly worse. */
-  public Optional<Integer> roundBeforeStall() {
-    return earlyEnd()
-        .filter(end -> end.getIssuer().equals(EvaluationRecords.EVALUATOR) && !isArchived())
-        .flatMap(_ -> bestRound())
-        .map(RoundProgress::round);
+  /** The round whose model all commands take: the best one, or else the last. */
+  public int resultRound() {
+    return bestRound().map(RoundProgress::round).orElse(lastClosedRound());
   }
 
   /** Whether a round was chosen among several by its score, which is then a little too high. */

@@ -32,7 +32,6 @@ public final class TrainedModels {
 
   /** The model that {@code coppice result} takes, of a run with a closed round. */
   public static RunModel best(Log log, RunView view) {
-    int best = view.bestRound().map(RoundProgress::round).orElse(view.lastClosedRound());
-    return RunModels.after(best, log, view.run()).orElseThrow();
+    return RunModels.after(view.resultRound(), log, view.run()).orElseThrow();
   }
 }

@@ -113,7 +113,7 @@ class TableTrainingTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"softmax", "bce"})
-  void classWeightsFindTheRareClassButLeaveItsProbabilityTrue(String loss) throws IOException {
+  void classWeightsChangeNeitherProbabilitiesNorAnswers(String loss) throws IOException {
     // Every fifth person smokes. Of these, 40 % are ill, and 5 % of the others.
     Dataset data =
         table(
@@ -138,8 +138,10 @@ class TableTrainingTest {
       predictor.compute();
       assertThat(IntStream.range(0, 100).mapToDouble(i -> predictor.probability(i, 1)).sum())
           .isBetween(35.0, 45.0);
-      assertThat(IntStream.range(0, 100).map(predictor::predicted).sum()).isGreaterThan(90);
+      assertThat(IntStream.range(0, 100).map(predictor::favoured).sum()).isGreaterThan(90);
+      assertThat(IntStream.range(0, 100).map(predictor::predicted).sum()).isZero();
     }
+    assertThat(test(run, model, data).accuracy()).as("always fine").isEqualTo(0.88);
     assertThat(test(run, model, data).meanLoss()).as("the entropy").isCloseTo(0.293, within(0.01));
   }
 

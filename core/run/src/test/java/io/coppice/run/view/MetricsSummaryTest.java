@@ -23,6 +23,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.OptionalDouble;
 import java.util.TreeMap;
+import java.util.function.DoubleFunction;
 import org.junit.jupiter.api.Test;
 
 class MetricsSummaryTest {
@@ -81,6 +82,24 @@ class MetricsSummaryTest {
     assertThat(json.get("rarestClass").asText()).isEqualTo("gnu");
     assertThat(json.at("/classes/2").toString())
         .isEqualTo("{\"name\":\"gnu\",\"samples\":2,\"recall\":0.5,\"f1\":0.6666666666666666}");
+  }
+
+  @Test
+  void modelsThatNeverAnswerARareClassAreComparedByTheirRanking() {
+    DoubleFunction<MetricsSummary> ranking =
+        auc ->
+            new MetricsSummary(
+                CLASSES,
+                evaluated(
+                    CLASSES,
+                    new ClassMetrics(
+                        List.of(950, 50),
+                        List.of(1000, 0),
+                        List.of(950, 0),
+                        OptionalDouble.of(auc))));
+    assertThat(ranking.apply(0.8).scoreName()).isEqualTo("AUC");
+    assertThat(ranking.apply(0.6).scoresClearlyBelow(ranking.apply(0.8))).isTrue();
+    assertThat(ranking.apply(0.75).scoresClearlyBelow(ranking.apply(0.8))).isFalse();
   }
 
   @Test

@@ -1,0 +1,62 @@
+package io.coppice.learning.export;
+
+import static io.coppice.learning.Preconditions.checkArgument;
+
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/**
+ * Turns probabilities into an answer. A class with a threshold is the answer once its probability
+ * reaches that; otherwise the most probable of the other classes is.
+ *
+ * @param byClass the threshold by the number of its class
+ */
+public record Thresholds(Map<Integer, Double> byClass) {
+
+  public static final Thresholds NONE = new Thresholds(Map.of());
+
+  /**
+   * The same with a further threshold.
+   *
+   * @param classes of the model
+   * @throws IllegalArgumentException if the class is unknown, or the threshold is no probability
+   */
+  public Thresholds with(List<String> classes, String name, double threshold) {
+    checkArgument(!classes.isEmpty(), "The model predicts a number, so it takes no threshold.");
+    checkArgument(
+        classes.contains(name),
+        "The model has no class %s; its classes are %s.",
+        name,
+        String.join(", ", classes));
+    checkArgument(
+        threshold > 0 && threshold < 1,
+        "The threshold of %s is %s; it must be above 0 and below 1.",
+        name,
+        threshold);
+    Map<Integer, Double> all = new HashMap<>(byClass);
+    all.put(classes.indexOf(name), threshold);
+    return new Thresholds(Map.copyOf(all));
+  }
+
+  /** Of several classes that reach their thresholds, the one that exceeds its own most wins. */
+  public int answer(double[] probabilities, int mostProbable) {
+    return byClass.isEmpty()
+        ? mostProbable
+        : IntStream.range(0, probabilities.length)
+            .boxed()
+            .max(Comparator.comparingDouble(c -> rank(c, probabilities[c])))
+            .orElseThrow();
+  }
+
+  /** From 1 on for a class that reaches its threshold, and below 0 for one that does not. */
+  private double rank(int label, double probability) {
+    Double threshold = byClass.get(label);
+    if (threshold == null) {
+      return probability;
+    }
+    return probability >= threshold ? probability / threshold : probability - 1;
+  }
+}
