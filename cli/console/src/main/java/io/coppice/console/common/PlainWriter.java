@@ -1,5 +1,8 @@
 package io.coppice.console.common;
 
+import org.jline.utils.AttributedStyle;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import io.coppice.run.user.PlainText;
 import java.io.PrintWriter;
 import org.jline.utils.AttributedString;
@@ -7,11 +10,62 @@ import org.jline.utils.AttributedString;
 /**
  * The output of every command. Records, files and names are written by strangers, so nothing in
  * them may control the terminal: their control characters appear as text.
+ *
+ * <p>A line that starts with "Warning" is a warning, and stands out on a terminal.
  */
 public final class PlainWriter extends PrintWriter {
 
+  private static final AttributedStyle WARNING =
+      AttributedStyle.BOLD.foreground(AttributedStyle.RED);
+
+  private final Set<String> held = new LinkedHashSet<>();
+  private boolean isHolding;
+
   public PlainWriter(PrintWriter out) {
     super(out, true);
+  }
+
+  /** Keeps warnings back until {@link #printWarnings}, so that each comes once, and last. */
+  public synchronized void holdWarnings() {
+    isHolding = true;
+  }
+
+  /** Prints the warnings that were kept back. Later ones are printed at once. */
+  public synchronized void printWarnings() {
+    isHolding = false;
+    if (!held.isEmpty()) {
+      println();
+    }
+    held.forEach(this::println);
+    held.clear();
+  }
+
+  @Override
+  public synchronized void println(String line) {
+    if (line == null || !line.startsWith("Warning")) {
+      super.println(line);
+    } else if (isHolding) {
+      held.add(line);
+    } else {
+      line.lines().forEach(part -> println(new AttributedString(part, WARNING)));
+    }
+  }
+
+  @Override
+  public void println(Object line) {
+    println(String.valueOf(line));
+  }
+
+  @Override
+  public PrintWriter format(String format, Object... values) {
+    String text = format.formatted(values);
+    if (text.stripLeading().startsWith("Warning") && text.endsWith("\n")) {
+      println(text.strip());
+    } else {
+      write(text);
+      flush();
+    }
+    return this;
   }
 
   /** Prints a line, on a terminal in its colours. */

@@ -1,5 +1,8 @@
 package io.coppice.console.common;
 
+import picocli.CommandLine.Option;
+import java.io.Writer;
+import java.io.PrintWriter;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
@@ -11,6 +14,10 @@ public abstract class Subcommand implements Callable<Integer> {
   public static final int FAILED = 1;
 
   @Spec protected CommandSpec spec;
+
+  @Option(names = "--verbose", order = 200)
+  protected boolean verbose;
+
   protected PlainWriter out;
   protected PlainWriter err;
 
@@ -19,11 +26,21 @@ public abstract class Subcommand implements Callable<Integer> {
 
   protected abstract void execute() throws Exception;
 
+  /** For lines that are printed only with {@code --verbose}. */
+  protected final PrintWriter details() {
+    return verbose ? out : new PrintWriter(Writer.nullWriter());
+  }
+
   @Override
   public final Integer call() throws Exception {
     out = (PlainWriter) spec.commandLine().getOut();
     err = (PlainWriter) spec.commandLine().getErr();
-    execute();
+    try {
+      execute();
+    } finally {
+      out.printWarnings();
+      err.printWarnings();
+    }
     return failed ? FAILED : 0;
   }
 }
