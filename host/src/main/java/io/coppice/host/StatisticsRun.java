@@ -55,7 +55,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
     Dataset own =
         UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());
     if (own.features().isEmpty()) {
-      throw UserError.badInput("--data: %s is no table; statistics need named columns.", data);
+      throw UserError.badInput("--data: %s is not a table; statistics need named columns.", data);
     }
     StatisticsQuery query = StatisticsQuery.of(own, UserError.reading("--data", own::spec));
     return coalition

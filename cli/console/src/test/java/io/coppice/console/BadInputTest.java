@@ -83,7 +83,7 @@ class BadInputTest {
           --partition     | dirichlet:-1    | --partition: The alpha of a dirichlet partition is -1.0; it must be above 0.
           --partition     | dirichlet:NaN   | --partition: The alpha of a dirichlet partition is NaN; it must be above 0.
           --partition     | halves          | --partition: There is no partition 'halves'; use iid, dirichlet:ALPHA (such as dirichlet:0.5), by:COLUMN or file:PATH.
-          --partition     | by:site         | --partition: There is no column site: these data are no table.
+          --partition     | by:site         | --partition: There is no column site, because these data are not a table.
           --partition     | file:TMP/none   | --partition: There is no file TMP/none.
           --link          | 1mb             | --link: '1mb' is not a speed: write it like 512kbit, 1mbit or 1.5mbit.
           --link          | 10kbit          | --link: A dense update takes up to 6:35; it must take less than agents.deadline and 15 minutes.

@@ -1,11 +1,14 @@
 package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,19 +24,67 @@ class DataCommandTest {
 
   @Test
   void showsATable() {
-    CommandRun run = CommandRun.of("data", "check", TABLE);
+    CommandRun run = CommandRun.of("data", "check", TABLE, "--verbose");
     assertThat(run.exitCode()).isZero();
     assertThat(run.out())
         .startsWith(TABLE + ": 456 samples for training and 113 for tests, in 2 classes")
         .containsPattern("malignant +170 +37.3 %")
         .containsPattern("mean radius +14.118 +3.5252 +numbers")
-        .endsWith("  coppice demo --data " + TABLE + System.lineSeparator());
+        .contains("  coppice demo --data " + TABLE + System.lineSeparator());
+  }
+
+  @Test
+  void aHundredMessyColumnsFitOneScreenAndTheWarningsComeLast() throws IOException {
+    Random random = new Random(1);
+    StringBuilder rows = new StringBuilder();
+    for (int row = -1; row < 400; row++) {
+      for (int c = 0; c < 100; c++) {
+        double value = 50 + random.nextInt(500) / 10.0;
+        Object cell =
+            switch (c % 10) {
+              case 0 -> row % 9 == 0 ? "" : value;
+              case 1 -> row % 9 == 1 ? -9999 : value;
+              case 2 -> row == c ? 1e7 : value;
+              case 3 -> row < 200 ? value : 88 * value;
+              case 4 -> "kind " + (row < 3 ? 9 : random.nextInt(3));
+              case 5 -> "P" + row;
+              case 6 -> 1;
+              case 7 -> row % 50 == 7 ? "pending" : value;
+              default -> c == 99 ? row % 2 : value;
+            };
+        rows.append(row < 0 ? "measurement_" + c : cell).append(',');
+      }
+      rows.append(row < 0 ? "label" : row % 2).append('\n');
+    }
+    String table = write("wide.csv", rows.toString()).toString();
+    List<String> lines = CommandRun.of("data", "check", table).out().lines().toList();
+    assertThat(lines.stream().mapToInt(line -> 1 + line.length() / 100).sum()).isLessThan(30);
+    assertThat(lines.stream().dropWhile(line -> !line.startsWith("Warning: ")))
+        .hasSize(6)
+        .allMatch(line -> line.startsWith("Warning: "))
+        .anyMatch(line -> line.contains("'ignore: [measurement_99]'"));
+    assertThat(CommandRun.of("data", "check", table, "--verbose").out())
+        .contains("measurement_98", "Missing values are replaced by the column's mean")
+        .containsPattern("measurement_95 +not used");
+  }
+
+  @Test
+  void oneCauseInTrainingAndTestDataGetsOneLine() throws IOException {
+    write("train.csv", ",age,label\n" + "1,7,no\n3,9,yes\n".repeat(10));
+    write("test.csv", ",age,label\n1,6,no\n3,8,yes\n");
+    assertThat(CommandRun.of("data", "check", directory.toString()).out().lines())
+        .filteredOn(line -> line.contains("without a name"))
+        .singleElement(STRING)
+        .contains("train.csv", "test.csv");
   }
 
   @Test
   void drawsAnImage() {
-    CommandRun run = CommandRun.of("data", "check", Repository.file("data/mnist").toString());
-    assertThat(run.out()).contains("The first of the samples of 1 x 28 x 28, 0:").contains("#@@-");
+    CommandRun run =
+        CommandRun.of("data", "check", Repository.file("data/mnist").toString(), "--verbose");
+    assertThat(run.out())
+        .contains("samples of 1 x 28 x 28 values", "The first sample, of class 0:")
+        .contains("#@@-");
   }
 
   /** Whoever starts the run needs no data: one partner prints the definition. */
@@ -76,6 +127,6 @@ class DataCommandTest {
     Path table = write("ann-lee.csv", ",age,label\n" + "1,7,no\n3,9,yes\n".repeat(10));
     CommandRun run = CommandRun.of("data", "check", table.toString(), "--definition");
     assertThat(run.out()).startsWith("data:").doesNotContain("ann-lee");
-    assertThat(run.err()).contains("Left out: a column without a name.");
+    assertThat(run.err()).contains("Warning: Skipped columns without a name: 1 in " + table);
   }
 }

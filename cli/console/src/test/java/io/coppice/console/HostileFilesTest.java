@@ -35,7 +35,7 @@ class HostileFilesTest {
           """
           yaml-holds-itself   | data.yaml cannot be read as YAML: it repeats a list or group by its name; write it out.
           type-too-wide.npz   | x has the type f99999999999; it must have numbers, texts, or True and False.
-          long-class.parquet  | it has too many values, or too long texts.
+          long-class.parquet  | it has too many values, or its texts are too long.
           never-ends.parquet  | write it again, with snappy, gzip or zstd.
           endless-rows.parquet | rows, but has more or fewer.
           """)
@@ -108,7 +108,7 @@ class HostileFilesTest {
     for (int i = 0; i < 600; i++) {
       all.writeBytes(megabyte);
     }
-    refusesTable("unpack it if you trust it.", "rows.csv.gz", all.toByteArray());
+    refusesTable("unpack it yourself if you trust it.", "rows.csv.gz", all.toByteArray());
   }
 
   /** One line of it could look like a message of Coppice. */
@@ -124,9 +124,9 @@ class HostileFilesTest {
 
   @Test
   void namesAreShownAsText() {
-    assertThat(plain("data", "check", FILES.resolve("escapes/classes.csv").toString()))
+    assertThat(plain("data", "check", FILES.resolve("escapes/classes.csv").toString(), "--verbose"))
         .contains("large\\u001b[31m\\u001b]0;owned\\u0007  ");
-    assertThat(plain("data", "check", FILES.resolve("escapes/cell.csv").toString()))
+    assertThat(plain("data", "check", FILES.resolve("escapes/cell.csv").toString(), "--verbose"))
         .contains("\\u001b[2J\\u009b31m  ");
     assertThat(
             plain(

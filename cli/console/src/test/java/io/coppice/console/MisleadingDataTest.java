@@ -39,22 +39,22 @@ class MisleadingDataTest {
           """
           case                     ~ trains ~ told                                              ~ never
           several-rows-per-patient ~ true   ~ same patient stay together, in 40 groups          ~ P001
-          several-rows-per-number  ~ true   ~ There are 40 different people                     ~ do not stay
+          several-rows-per-number  ~ true   ~ There are 40 different people                     ~ cannot be kept
           rare-rows-copied         ~ true   ~ Equal samples stay together                       ~
-          filtered-rows            ~ true   ~ Left out: __index_level_0__ (counts the rows)     ~
-          masks-beside-pictures    ~ true   ~ Left out: 16 masks                                ~
+          filtered-rows            ~ true   ~ training: __index_level_0__ (numbers the rows)    ~
+          masks-beside-pictures    ~ true   ~ Warning: Skipped 16 masks                         ~
           five-channels            ~ true   ~ samples of 5 x 12 x 10                            ~
           accents-in-two-forms     ~ true   ~ in 2 classes                                      ~
-          below-the-limit          ~ true   ~ They count as the limit                           ~ Left out
-          split-column             ~ true   ~ Left out: split (marks training and test rows)    ~ --label split
+          below-the-limit          ~ true   ~ are replaced by their limit                       ~ used for training
+          split-column             ~ true   ~ training: split (marks training and test rows)    ~ --label split
           several-labels-in-a-cell ~ true   ~ The label seems to hold several classes           ~
-          hidden-test-labels       ~ true   ~ test.csv has no usable labels, so it is left out  ~
+          hidden-test-labels       ~ true   ~ test.csv has no usable labels, so it is skipped   ~
           eleven-pictures          ~ true   ~ 9 samples for training                            ~
           recordings-per-class     ~ false  ~ into one table, with a column for the class       ~
-          genes-in-rows            ~ false  ~ matrix.csv:2: The table seems to lie on its side  ~ GSM
+          genes-in-rows            ~ false  ~ matrix.csv:2: The table seems to be transposed    ~ GSM
           """)
   void isReadRightOrRefused(String name, boolean trains, String told, String never) {
-    CommandRun run = CommandRun.of("data", "check", CASES.resolve(name).toString());
+    CommandRun run = CommandRun.of("data", "check", CASES.resolve(name).toString(), "--verbose");
     assertThat(run.out() + run.err()).contains(told);
     assertThat(run.exitCode()).isEqualTo(trains ? 0 : Coppice.BAD_INPUT);
     if (never != null) {

@@ -57,7 +57,7 @@ class OddTablesTest {
   }
 
   private String check() {
-    CommandRun run = CommandRun.of("data", "check", directory.toString());
+    CommandRun run = CommandRun.of("data", "check", directory.toString(), "--verbose");
     assertThat(run.exitCode()).as(run.err()).isZero();
     return run.out();
   }
@@ -73,12 +73,12 @@ class OddTablesTest {
 
   @ParameterizedTest
   @CsvSource({
-    "target, 50, '', predict the number, predict: classes",
-    "label, 1200, '', predict the number, predict: classes",
+    "target, 50, '', a number with mean, predict: classes",
+    "label, 1200, '', a number with mean, predict: classes",
     "label, 26, '', in 26 classes, predict: number",
     "faultNumber, 21, label: faultNumber, in 21 classes, predict: number",
     "target, 50, predict: classes, in 50 classes, ''",
-    "label, 10, predict: number, predict the number, ''"
+    "label, 10, predict: number, a number with mean, ''"
   })
   void manyWholeNumbersAreAQuantityUnlessTheTitleOrTheOwnerSaysClasses(
       String title, int different, String yaml, String reading, String advice) throws IOException {
@@ -251,8 +251,10 @@ class OddTablesTest {
         Files.writeString(
             directory.resolve("run.yaml"),
             CommandRun.of("data", "check", first.toString(), "--definition").out());
-    assertThat(CommandRun.of("data", "check", second.toString(), "--file", run.toString()).out())
-        .contains("count as 'other': pipe (1).");
+    assertThat(
+            CommandRun.of("data", "check", second.toString(), "--file", run.toString(), "--verbose")
+                .out())
+        .contains("treated as 'other': pipe (1).");
   }
 
   @Test
@@ -290,7 +292,7 @@ class OddTablesTest {
   @Test
   void emptyRowsAreCounted() throws IOException {
     write("a.csv", "x,label", 43, i -> i < 40 ? value() + "," + i % 2 : ",");
-    assertThat(check()).containsPattern("Left out: empty rows .3, first .*a.csv:42");
+    assertThat(check()).containsPattern("Skipped empty rows: 3 from .*a.csv:42");
   }
 
   @ParameterizedTest

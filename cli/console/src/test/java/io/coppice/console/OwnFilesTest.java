@@ -90,8 +90,8 @@ class OwnFilesTest {
           model check TMP/folder/gone.onnx     | TMP/folder/gone.onnx has its weights in gone, which is missing; keep both files in one folder.
           data check TMP/unlabelled.csv        | TMP/unlabelled.csv: Which column should the model predict? It may hold classes or numbers. Choose with --label size
           data check TMP/few.csv               | TMP/few.csv has only one sample or group in each class, so none is left for tests; add test data.
-          data check TMP/ragged.csv            | TMP/ragged.csv:3 has 4 cells, but there are 3 columns. Put cells with a separator in quotes.
-          data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs; it has age. If only the title differs, write 'columns: {YOUR_TITLE: size}' in TMP/data.yaml. If you have no such column, write 'missing: [size]'.
+          data check TMP/ragged.csv            | TMP/ragged.csv:3 has 4 cells, but there are 3 columns. Put quotes around cells that contain the separator.
+          data check TMP/narrow.csv --file TMP/run.yaml | TMP/narrow.csv has no column size, which the run needs; it has age. If only the name differs, write 'columns: {YOUR_TITLE: size}' in TMP/data.yaml. If you have no such column, write 'missing: [size]'.
           data check TMP/sick.csv --file TMP/run.yaml   | TMP/sick.csv:3: There is no class 'sick' in this run; its classes are no, yes.
           run start --dry-run --file TMP/typo.yaml      | TMP/typo.yaml:2:9: There is no setting model.fiel: did you mean model.file?
           run start --dry-run --file TMP/model.yaml     | TMP/model.yaml:1:8: model is a group of settings: model.file, model.network, model.input, model.classes, model.loss.

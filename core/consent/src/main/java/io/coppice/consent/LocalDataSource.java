@@ -1,9 +1,7 @@
 package io.coppice.consent;
 
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
@@ -275,17 +273,9 @@ public final class LocalDataSource implements PartnerData {
 
   /** The run may have another label than the one that was checked when the data were read. */
   private void tellLeaks(RunDefinition run, Dataset data) {
-    DataSpec spec = run.dataSpec();
     Optional<String> checked = TableSamples.of(data).flatMap(TableSamples::label);
-    if (data.features().isEmpty() || checked.equals(spec.label())) {
-      return;
-    }
-    try {
-      List<String> columns = spec.columns().stream().map(Feature::name).toList();
-      LabelLeaks.in(data.labelledBy(spec.label(), spec.target()), columns)
-          .forEach(note -> tell(run, note));
-    } catch (DataFormatException _) {
-      // Only advice: with differential privacy, no row may make the agent fail.
+    if (!checked.equals(run.dataSpec().label())) {
+      LabelLeaks.in(data, run.dataSpec()).forEach(note -> tell(run, note));
     }
   }
 
@@ -302,7 +292,7 @@ public final class LocalDataSource implements PartnerData {
 
   private Dataset describe(Dataset data, Dataset fitted) {
     say.accept(fitted.aboutRecords());
-    fitted.notes().stream().filter(note -> !data.notes().contains(note)).forEach(say);
+    news(data, fitted).forEach(say);
     return fitted;
   }
 
@@ -354,11 +344,15 @@ public final class LocalDataSource implements PartnerData {
 
   private boolean mayTrain(RunDefinition run, Dataset data, Dataset chosen) {
     Dataset used = RareValueSuppression.protect(chosen);
-    used.notes().stream()
-        .filter(note -> !data.notes().contains(note))
-        .forEach(note -> tell(run, note));
+    news(data, used).forEach(note -> tell(run, note));
     return RareValueSuppression.people(chosen) >= LEAST
         && DisclosureLimits.scalingFault(used, run.definition()).isEmpty();
+  }
+
+  /** The notes on data in a run that the owner has not read yet. */
+  private static Stream<String> news(Dataset read, Dataset used) {
+    return used.notes().stream()
+        .filter(note -> !read.notes().contains(note) && !SchemaSkew.isSummary(note));
   }
 
   private void tell(RunDefinition run, String note) {

@@ -425,6 +425,6 @@ class PreprocessingConsentTest {
         .anyMatch(
             line ->
                 line.contains(
-                    "count as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
+                    "treated as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
   }
 }

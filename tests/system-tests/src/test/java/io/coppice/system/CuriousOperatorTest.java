@@ -84,7 +84,7 @@ class CuriousOperatorTest extends CoalitionStory {
     define("people", asWords("patient_id", 0));
     answerAll("people", "yes");
     awaitAll("people", "its data do not fit");
-    joins.values().forEach(join -> join.await("patient_id names people"));
+    joins.values().forEach(join -> join.await("patient_id identifies people"));
 
     define("lab", asWords("mean area", 4));
     answerAll("lab", "yes");

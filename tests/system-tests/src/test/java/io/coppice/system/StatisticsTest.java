@@ -61,7 +61,7 @@ class StatisticsTest extends CoalitionStory {
 
   private void newStatisticsAreNoModel() {
     assertThat(operator.run("statistics", "study", "--data", "north.csv"))
-        .contains("300 rows", "Not counted: patient_id");
+        .contains("300 rows", "not part of the statistics: patient_id");
     assertThat(command("result --out", operator.file("result")))
         .contains("Run heart-1 is verified");
     assertThat(attempt("run start --from study").err()).contains("has no model");

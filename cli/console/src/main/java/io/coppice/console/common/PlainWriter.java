@@ -1,11 +1,11 @@
 package io.coppice.console.common;
 
-import org.jline.utils.AttributedStyle;
-import java.util.LinkedHashSet;
-import java.util.Set;
 import io.coppice.run.user.PlainText;
 import java.io.PrintWriter;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import org.jline.utils.AttributedString;
+import org.jline.utils.AttributedStyle;
 
 /**
  * The output of every command. Records, files and names are written by strangers, so nothing in

@@ -1,10 +1,10 @@
 package io.coppice.console.common;
 
-import picocli.CommandLine.Option;
-import java.io.Writer;
 import java.io.PrintWriter;
+import java.io.Writer;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /** A command that prints its result. Both writers flush after each line. */

@@ -2,10 +2,8 @@ package io.coppice.console.data;
 
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.user.UserError;
@@ -43,17 +41,15 @@ public final class DataCommand {
     protected void execute() {
 
       Optional<String> chosen = Optional.ofNullable(label);
+      DataReport report = new DataReport(path, chosen, verbose, out);
       try {
         if (definition) {
           DataReport.printDefinition(
               path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out, err);
         } else if (file == null) {
-          new DataReport(path, chosen, out).print(Datasets.parts(path, chosen));
+          report.print(Datasets.parts(path, chosen));
         } else {
-          Dataset data = Datasets.open(path, Split.TRAIN, chosen);
-          RunDefinition run = run();
-          DataReport.printFit(
-              path, run.fit(data).noting(SchemaSkew.unknownWords(data, run.dataSpec())), file, out);
+          report.printFit(Datasets.open(path, Split.TRAIN, chosen), run(), file);
         }
       } catch (DataFormatException e) {
         throw UserError.badInput(e, e.getMessage());

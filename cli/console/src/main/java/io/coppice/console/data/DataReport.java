@@ -9,14 +9,19 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.ImageFormat;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.table.LabelLeaks;
+import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.onnx.MobileNet;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.DataDefaults;
 import io.coppice.run.draft.RunDraft;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.run.user.PlainText;
 import io.coppice.run.user.Shell;
 import io.coppice.run.user.TextTable;
 import java.io.PrintWriter;
@@ -37,12 +42,14 @@ import org.yaml.snakeyaml.Yaml;
  *
  * @param path what the user called the data
  * @param label the column with the classes, if the user has chosen one
+ * @param isVerbose whether to print all notes, classes and columns, too
  */
-public record DataReport(Path path, Optional<String> label, PrintWriter out) {
+public record DataReport(Path path, Optional<String> label, boolean isVerbose, PrintWriter out) {
 
-  private static final int MOST_LINES = 30;
+  /** Characters of a list in the summary. */
+  private static final int WIDTH = 70;
 
-  /** Prints classes, columns or an image, and the command that trains on the data. */
+  /** Prints a summary, the command that trains on the data, and the warnings. */
   public void print(Datasets.Parts parts) {
     Dataset data = parts.train();
     DataSpec spec = data.spec();
@@ -53,91 +60,157 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
       draft.set("model.network=mlp");
     }
     label.ifPresent(column -> draft.option("--label", "data.label", column));
-    List<String> notes = LocalData.rehearse(path, parts, draft);
+    Stream<String> notes = LocalData.rehearse(path, parts, draft).stream();
     out.printf(
         "%s: %s samples for training and %s for tests%s%n",
         path,
         count(data.size()),
         count(parts.test().size()),
         spec.target().isPresent() ? "" : ", in " + spec.classes().size() + " classes");
-    notes.forEach(out::println);
-
+    printSummary(data, spec, Optional.of(testData(parts)));
+    if (isVerbose) {
+      printDetails(data, spec);
+    }
     Stream<Dataset> own = parts.isHeldOut() ? Stream.of(data, parts.test()) : Stream.of(data);
-    printIfFew(
+    long people =
         own.flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::person))
             .distinct()
-            .count(),
-        data,
-        out);
-    out.println();
-    printLabels(data, spec, out);
+            .count();
+    finish(
+        Stream.concat(notes, ifFew(people, data)),
+        "To train on it:%n  %s demo --data %s%s%s"
+            .formatted(
+                Shell.coppice(),
+                Shell.quoted(path),
+                label.map(column -> " --label " + Shell.quoted(column)).orElse(""),
+                needsMlp ? " --model mlp" : ""));
+  }
+
+  /**
+   * Prints that data fit a run, and how to take part.
+   *
+   * @param file the run's definition
+   */
+  public void printFit(Dataset data, RunDefinition run, Path file) {
+    Dataset fitted = run.fit(data);
+    out.printf("%s fits %s.%n", path, file);
+    printSummary(fitted, run.dataSpec(), Optional.empty());
+    if (isVerbose) {
+      printLabels(fitted, run.dataSpec());
+    }
+    finish(
+        Stream.of(
+                fitted.notes().stream().filter(note -> !SchemaSkew.isSummary(note)),
+                SchemaSkew.unknownWords(data, run.dataSpec()).stream(),
+                LabelLeaks.in(data, run.dataSpec()).stream(),
+                ifFew(fitted.people(), fitted))
+            .flatMap(notes -> notes),
+        "Start your agent with:%n  export COPPICE_AGENT_DATA=%s".formatted(Shell.quoted(path)));
+  }
+
+  private void printSummary(Dataset data, DataSpec spec, Optional<String> testData) {
+    Map<String, String> facts = new LinkedHashMap<>();
+    spec.label().ifPresent(column -> facts.put("label", column));
+    spec.target()
+        .ifPresentOrElse(
+            target ->
+                facts.put(
+                    "predicts",
+                    "a number with mean %s and standard deviation %s"
+                        .formatted(number(target.mean()), number(target.deviation()))),
+            () ->
+                facts.put(
+                    "classes",
+                    Notes.brief(
+                        classes(data, spec).entrySet().stream()
+                            .map(own -> own.getKey() + " (" + count(own.getValue()) + ")")
+                            .toList(),
+                        WIDTH)));
+    List<String> columns = spec.columns().stream().map(Feature::name).toList();
+    facts.put(
+        "features",
+        columns.isEmpty()
+            ? "samples of %d x %d x %d values"
+                .formatted(data.channels(), data.height(), data.width())
+            : count(columns.size(), "column") + ": " + Notes.brief(columns, WIDTH));
+    data.personColumn().ifPresent(column -> facts.put("people", "identified by " + column));
+    testData.ifPresent(how -> facts.put("test data", how));
+    facts.forEach((name, value) -> out.printf("  %-11s%s%n", name, PlainText.line(value)));
+  }
+
+  private static String testData(Datasets.Parts parts) {
+    return parts.isHeldOut()
+        ? parts
+            .train()
+            .grouping()
+            .timeline()
+            .map(time -> "the latest fifth, by " + time.column())
+            .orElse("a random fifth")
+        : "your own";
+  }
+
+  private void finish(Stream<String> all, String nextStep) {
+    List<String> notes = Notes.ordered(all);
+    printParagraph(notes.stream().filter(note -> isVerbose && !Notes.isWarning(note)).toList());
+    out.printf("%n%s%n", nextStep);
+    if (!isVerbose) {
+      out.println("Add --verbose to this check to see the details of the preprocessing.");
+    }
+    printParagraph(notes.stream().filter(Notes::isWarning).toList());
+  }
+
+  private void printParagraph(List<String> lines) {
+    if (!lines.isEmpty()) {
+      out.println();
+      lines.forEach(out::println);
+    }
+  }
+
+  private static Stream<String> ifFew(long people, Dataset data) {
+    Notes notes = new Notes();
+    notes.warnIf(
+        people < DisclosureLimits.LEAST_SAMPLES,
+        "There are %d different people or samples, but a private run needs %d from each partner.%s",
+        people,
+        DisclosureLimits.LEAST_SAMPLES,
+        data.aboutPeople());
+    return notes.list().stream();
+  }
+
+  private void printDetails(Dataset data, DataSpec spec) {
+    printLabels(data, spec);
     if (Images.part(data, 0).isPresent()) {
       printBoxes(data);
     }
     if (data.height() > 1) {
-      out.printf(
-          "%nThe first of the samples of %d x %d x %d, %s:%n%n",
-          data.channels(), data.height(), data.width(), data.className(0));
+      out.printf("%nThe first sample, of class %s:%n%n", data.className(0));
       TextImage.print(data, 0, out);
     } else if (spec.columns().isEmpty()) {
       printChannels(data, spec);
     } else {
-      printColumns(spec.columns());
-    }
-
-    out.printf(
-        "%nTo train on it:%n  %s demo --data %s%s%s%n",
-        Shell.coppice(),
-        Shell.quoted(path),
-        label.map(column -> " --label " + Shell.quoted(column)).orElse(""),
-        needsMlp ? " --model mlp" : "");
-  }
-
-  private static void printIfFew(long people, Dataset data, PrintWriter out) {
-    if (people < DisclosureLimits.LEAST_SAMPLES) {
-      out.printf(
-          "There are %d different people or samples. A private run needs %d of each partner.%s%n",
-          people, DisclosureLimits.LEAST_SAMPLES, data.aboutPeople());
+      printColumns(spec);
     }
   }
 
-  /** Prints that the data fits a run, and how to take part. */
-  public static void printFit(Path path, Dataset fitted, Path file, PrintWriter out) {
-    out.printf("%s fits %s.%n", path, file);
-    fitted.notes().forEach(out::println);
-    printIfFew(fitted.people(), fitted, out);
-    out.println();
-    printLabels(fitted, fitted.spec(), out);
-    out.printf("%nStart your agent with:%n  export COPPICE_AGENT_DATA=%s%n", Shell.quoted(path));
-  }
-
-  private static void printLabels(Dataset data, DataSpec spec, PrintWriter out) {
-    if (spec.target().isEmpty()) {
-      printClasses(data, spec.classes(), out);
-    } else {
-      out.printf(
-          "A model will predict the number: mean %s, deviation %s.%n",
-          number(spec.target().get().mean()), number(spec.target().get().deviation()));
-    }
-  }
-
-  private static void printClasses(Dataset data, List<String> classes, PrintWriter out) {
+  private static Map<String, Integer> classes(Dataset data, DataSpec spec) {
     Map<String, Integer> counts = new LinkedHashMap<>();
-    classes.forEach(name -> counts.put(name, 0));
+    spec.classes().forEach(name -> counts.put(name, 0));
     for (int i = 0; i < data.size(); i++) {
       counts.merge(data.className(i), 1, Integer::sum);
     }
-    TextTable table = new TextTable(1, "class", "samples", "share");
-    counts.entrySet().stream()
-        .limit(MOST_LINES)
-        .forEach(
-            entry ->
-                table.row(
-                    entry.getKey(),
-                    count(entry.getValue()),
-                    decimals(100.0 * entry.getValue() / data.size(), 1) + " %"));
-    table.print(out);
-    printRest(classes.size(), out);
+    return counts;
+  }
+
+  private void printLabels(Dataset data, DataSpec spec) {
+    if (spec.target().isEmpty()) {
+      out.println();
+      TextTable table = new TextTable(1, "class", "samples", "share");
+      classes(data, spec)
+          .forEach(
+              (name, size) ->
+                  table.row(name, count(size), decimals(100.0 * size / data.size(), 1) + " %"));
+      table.print(out);
+    }
   }
 
   /** Counts the boxes by their longer side, because small objects are the hardest to name. */
@@ -156,16 +229,10 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     table.print(out);
   }
 
-  private static void printRest(int lines, PrintWriter out) {
-    if (lines > MOST_LINES) {
-      out.printf("  and %s more%n", count(lines - MOST_LINES));
-    }
-  }
-
-  private void printColumns(List<Feature> columns) {
+  private void printColumns(DataSpec spec) {
     out.println();
     TextTable table = new TextTable(1, "column", "mean", "deviation", "values");
-    for (Feature column : columns.subList(0, Math.min(columns.size(), MOST_LINES))) {
+    for (Feature column : spec.columns()) {
       switch (column) {
         case Feature.Number number ->
             table.row(number.name(), number(number.mean()), number(number.deviation()), "numbers");
@@ -173,8 +240,8 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
             table.row(category.name(), "", "", String.join(", ", category.values()));
       }
     }
+    spec.ignored().forEach(name -> table.row(name, "", "", "not used"));
     table.print(out);
-    printRest(columns.size(), out);
   }
 
   private void printChannels(Dataset data, DataSpec spec) {
@@ -182,7 +249,7 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     data.copySample(0, first, 0);
     out.println();
     TextTable table = new TextTable(1, "feature", "mean", "deviation", "first sample");
-    for (int f = 0; f < Math.min(data.channels(), MOST_LINES); f++) {
+    for (int f = 0; f < data.channels(); f++) {
       table.row(
           f,
           spec.means().isEmpty() ? "" : number(spec.means().get(f)),
@@ -190,7 +257,6 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
           number(first[f * data.width()]));
     }
     table.print(out);
-    printRest(data.channels(), out);
   }
 
   private static String number(double value) {
@@ -207,12 +273,13 @@ public record DataReport(Path path, Optional<String> label, PrintWriter out) {
     Proposal proposal = data.proposal();
     DataSpec spec = proposal.spec();
     DataDefaults.checkCanPublish(path.toString(), data);
-    data.notes().forEach(err::println);
-    proposal.notes().forEach(err::println);
+
     if (!spec.columns().isEmpty()) {
       err.println(
           "These columns follow from this table alone; 'coppice run start --data' takes them from all partners.");
     }
+    Notes.ordered(Stream.concat(data.notes().stream(), proposal.notes().stream()))
+        .forEach(err::println);
     err.flush();
     Map<String, Object> definition = new LinkedHashMap<>();
     if (DataDefaults.takesMobileNet(data, new RunDraft())) {

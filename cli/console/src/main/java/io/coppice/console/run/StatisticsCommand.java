@@ -63,7 +63,7 @@ public final class StatisticsCommand extends Subcommand {
       UserError.checkWritable("--out", target);
     }
     if (data == null && (label != null || file != null)) {
-      throw UserError.badInput("--label and --file are for new statistics: add --data.");
+      throw UserError.badInput("--label and --file apply only to new statistics, so add --data.");
     }
     TrainingRun.Builder wanted = data == null ? null : definition();
     try (OpenLog open = log.open()) {
@@ -99,7 +99,7 @@ public final class StatisticsCommand extends Subcommand {
         .orElseThrow(
             () ->
                 UserError.failed(
-                    "The log has no complete statistics%s; --data starts new ones.",
+                    "The log has no complete statistics%s; add --data to compute new ones.",
                     runId == null ? "" : " of " + runId));
   }
 
@@ -108,7 +108,10 @@ public final class StatisticsCommand extends Subcommand {
     out.printf("%n%s%n", report.text());
     if (!found.asked().ignored().isEmpty()) {
       out.println(
-          PlainText.line("Not counted: " + Figures.list(found.asked().ignored(), 10) + "."));
+          PlainText.line(
+              "These columns are not part of the statistics: "
+                  + Figures.list(found.asked().ignored(), 10)
+                  + "."));
     }
     // The operator chooses the id, so it must not name a partner's own table.
     Path saved =
@@ -116,6 +119,6 @@ public final class StatisticsCommand extends Subcommand {
             ? target
             : Path.of(id + (id.contains(Statistics.NAME) ? "" : "-statistics") + ".csv");
     UserError.writing("The table", saved, part -> Files.writeString(part, report.csv()));
-    out.printf("%s has this table of run %s.%n", saved, id);
+    out.printf("Saved this table to %s (run %s).%n", saved, id);
   }
 }

@@ -272,12 +272,12 @@ public final class LocalData {
     // A small held-out part differs by chance, which is no reason to doubt its units.
     Stream<String> fitted =
         isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).fit(test).notes().stream();
-    return Stream.concat(
+    return Notes.ordered(
+        Stream.concat(
             Stream.concat(notes.stream(), sites.notes(run).stream()),
             fitted
-                .filter(note -> !notes.contains(note))
-                .map(note -> Notes.about("Test data", note)))
-        .toList();
+                .filter(note -> !test.notes().contains(note))
+                .map(note -> Notes.about("Test data", note))));
   }
 
   /** Settings that nobody gave and that follow from the data. */

@@ -79,7 +79,8 @@ public final class DataFiles {
       read += Math.max(0, count);
       if (read > most) {
         throw new DataFormatException(
-            "%s becomes more than %d times as long; unpack it if you trust it.", file, MOST_TIMES);
+            "%s unpacks to more than %d times its size; unpack it yourself if you trust it.",
+            file, MOST_TIMES);
       }
       return count;
     }

@@ -64,7 +64,8 @@ public final class DataFormatException extends IllegalArgumentException {
   public static DataFormatException tooLarge(String where, OutOfMemoryError e) {
     return new DataFormatException(
         e,
-        "%s needs more memory than there is, %,.0f MB: it has too many values, or too long texts.",
+        "%s needs more than the available memory, %,.0f MB: it has too many values, or its texts"
+            + " are too long.",
         where,
         Runtime.getRuntime().maxMemory() / 1e6);
   }

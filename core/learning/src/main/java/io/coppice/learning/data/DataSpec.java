@@ -60,9 +60,6 @@ public record DataSpec(
     @JsonAlias("pictureFit") Optional<ImageFormat> pictures,
     Optional<Target> target) {
 
-  /** A message shortens a longer list. */
-  public static final int MOST_LISTED = 12;
-
   /** Usual limit for the share of unusable samples. */
   public static final double USUAL_LEFT_OUT = 0.05;
 
@@ -134,11 +131,11 @@ public record DataSpec(
           LONGEST_NAME);
       checkArgument(
           !name.isBlank() && !name.contains("\n"),
-          "The %s '%s' is no name; each needs its own name.",
+          "The %s '%s' is not a valid name; each needs its own name.",
           what,
           name);
       checkArgument(
-          seen.add(name), "The %s '%s' is there twice; each needs its own name.", what, name);
+          seen.add(name), "The %s '%s' occurs twice; each needs its own name.", what, name);
     }
   }
 
@@ -340,7 +337,7 @@ public record DataSpec(
 
   /** Names for a message; only the first of many. */
   public static String listed(List<String> names) {
-    return names.size() <= MOST_LISTED
+    return names.size() <= 12
         ? String.join(", ", names)
         : String.join(", ", names.subList(0, 10)) + " and " + (names.size() - 10) + " more";
   }

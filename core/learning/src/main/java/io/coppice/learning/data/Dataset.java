@@ -244,7 +244,7 @@ public final class Dataset {
                     "All crops of one photo or track count as one record; there are %,d.",
                     records().length)
                 : "Each sample counts as one record, so a person with several is protected less. If a"
-                    + " column names people, write 'together: COLUMN' in data.yaml.");
+                    + " column identifies people, add 'together: COLUMN' to data.yaml.");
   }
 
   /** The samples in groups that must stay together when the data is divided. */
@@ -573,7 +573,8 @@ public final class Dataset {
 
   /** Says how many of all samples these lack, and why. */
   Dataset counting(Dataset all, String reason) {
-    String note = format("Left out: %,d of %,d samples%s", all.size() - size(), all.size(), reason);
+    String note =
+        format("Warning: Skipped %,d of %,d samples%s", all.size() - size(), all.size(), reason);
     return size() == all.size() ? this : noting(List.of(note));
   }
 
@@ -612,7 +613,7 @@ public final class Dataset {
     }
     if (!spec.columns().isEmpty() && features().isEmpty()) {
       throw new DataFormatException(
-          "The run needs a table with the columns %s; these data have no names of columns.",
+          "The run needs a table with the columns %s, but these data have no column names.",
           DataSpec.listed(spec.columns().stream().map(Feature::name).toList()));
     }
   }

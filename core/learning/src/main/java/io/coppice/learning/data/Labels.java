@@ -213,7 +213,7 @@ public record Labels(
     for (Name found : classes) {
       if (!isNumber(found.name())) {
         throw new DataFormatException(
-            "%sThe run predicts a number, but here is '%s'.", found.place(), found.name());
+            "%sThe run predicts a number, but this label is '%s'.", found.place(), found.name());
       }
     }
     float[] scaled =
@@ -266,9 +266,9 @@ public record Labels(
   static void noteNumbered(List<String> classes, Notes notes) {
     if (classes.size() > MOST_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
       Target scale = Moments.target(classes.stream().mapToDouble(Double::parseDouble).toArray());
-      notes.add(
-          "The labels are %,d different numbers, and each is a class. If they measure something, add"
-              + " --set data.target.mean=%s --set data.target.deviation=%s",
+      notes.warn(
+          "The labels are %,d different numbers, and each is treated as a class. If they are"
+              + " measurements, add --set data.target.mean=%s --set data.target.deviation=%s",
           classes.size(), Notation.plain(scale.mean()), Notation.plain(scale.deviation()));
     }
   }
@@ -280,9 +280,9 @@ public record Labels(
     for (String name : classes) {
       long known = parts(name).stream().filter(all::contains).count();
       if (known > 1 || name.contains("|")) {
-        notes.add(
+        notes.warn(
             "The label seems to hold several classes, as in '%s'. Coppice learns one class per"
-                + " sample, so each combination counts as one. Make a label for one of them.",
+                + " sample, so each combination becomes a class. Make a label column for one of them.",
             name);
         return;
       }

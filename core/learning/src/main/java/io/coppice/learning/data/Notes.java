@@ -2,8 +2,16 @@ package io.coppice.learning.data;
 
 import io.coppice.learning.Preconditions;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.StringJoiner;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -14,11 +22,19 @@ public final class Notes {
 
   public static final String WARNING = "Warning: ";
 
-  private final List<String> sentences = new ArrayList<>();
+  /** Characters, so that a table with a hundred columns does not fill the screen. */
+  private static final int LONGEST_LIST = 130;
+
+  /** One sentence that ends with a list. */
+  private static final Pattern LISTING =
+      Pattern.compile("((?:Warning: )?+[^:.]{20,}: )(?!.*\\. )(.*)\\.");
+
+  /** Each with the items for its {@code %s}; none if it is complete. */
+  private final Map<String, Set<String>> sentences = new LinkedHashMap<>();
 
   /** Adds a sentence. */
   public void add(String format, Object... values) {
-    sentences.add(Preconditions.format(format, values));
+    sentences.putIfAbsent(Preconditions.format(format, values), new LinkedHashSet<>());
   }
 
   public void addIf(boolean applies, String format, Object... values) {
@@ -35,17 +51,38 @@ public final class Notes {
     addIf(applies, WARNING + format, values);
   }
 
-  /** Adds a sentence whose {@code %s} lists what has one cause, unless nothing does. */
-  public void addAbout(String format, List<String> items) {
-    addIf(!items.isEmpty(), format, DataSpec.listed(items));
+  /** Adds to the list at the {@code %s} of a sentence, so that one cause gets one line. */
+  public void addItem(String sentence, String item) {
+    sentences.computeIfAbsent(sentence, _ -> new LinkedHashSet<>()).add(item);
   }
 
-  public void warnAbout(String format, List<String> items) {
-    addAbout(WARNING + format, items);
+  public void warnItem(String sentence, String item) {
+    addItem(WARNING + sentence, item);
   }
 
   public List<String> list() {
-    return List.copyOf(sentences);
+    List<String> all = new ArrayList<>();
+    sentences.forEach(
+        (sentence, items) ->
+            all.add(
+                items.isEmpty()
+                    ? sentence
+                    : Preconditions.format(sentence, brief(items, LONGEST_LIST))));
+    return List.copyOf(all);
+  }
+
+  /** As many items as fit into so many characters, and the number of the others. */
+  public static String brief(Collection<String> items, int width) {
+    StringJoiner shown = new StringJoiner(", ");
+    int rest = items.size();
+    for (String item : items) {
+      if (shown.length() > 0 && shown.length() + item.length() > width) {
+        return Preconditions.format("%s and %,d more", shown, rest);
+      }
+      shown.add(item);
+      rest--;
+    }
+    return shown.toString();
   }
 
   public static boolean isWarning(String note) {
@@ -59,8 +96,16 @@ public final class Notes {
         : subject + ": " + note;
   }
 
-  /** Each note once, with the warnings last. */
+  /** Each note once, with the warnings last. Lists with the same introduction become one. */
   public static List<String> ordered(Stream<String> notes) {
-    return notes.distinct().sorted(Comparator.comparing(Notes::isWarning)).toList();
+    Map<String, String> merged = new LinkedHashMap<>();
+    for (String note : notes.distinct().toList()) {
+      Matcher list = LISTING.matcher(note);
+      merged.merge(
+          list.matches() ? list.group(1) : note,
+          note,
+          (first, _) -> first.substring(0, first.length() - 1) + "; " + list.group(2) + ".");
+    }
+    return merged.values().stream().sorted(Comparator.comparing(Notes::isWarning)).toList();
   }
 }

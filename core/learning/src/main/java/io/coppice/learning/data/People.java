@@ -128,7 +128,8 @@ public class People {
 
   /** See {@link Dataset#cell}. */
   protected String cell(int sample, String name) {
-    throw new DataFormatException("There is no column %s: these data are no table.", name);
+    throw new DataFormatException(
+        "There is no column %s, because these data are not a table.", name);
   }
 
   /** Empty without times, and if tests can have other people or machines than training. */
@@ -177,9 +178,9 @@ public class People {
     }
     Arrays.setAll(joined, i -> root(joined, i));
     if (largest(joined) > Math.max(Math.max(2, largest(groups)), size / leastGroups)) {
-      notes.add(
-          "%s do not stay together: one group would have more than a tenth of the samples."
-              + " Results may look too good; separate test data avoids that.",
+      notes.warn(
+          "%s cannot be kept together, because one group would hold over a tenth of the samples. So"
+              + " scores may be too good, unless you provide separate test data.",
           what);
       return false;
     }
@@ -220,12 +221,15 @@ public class People {
           IntStream.range(0, test.size)
               .filter(i -> seen.contains(test.content(i)) || seen.contains(name.applyAsLong(i)))
               .count();
+      boolean matters = 100 * count >= test.size;
       all.addIf(
           count > 0,
-          "%,d of %,d test samples%s are in the training data, too. Results may look too good.",
+          "%s%,d of %,d test samples%s also occur in the training data%s.",
+          matters ? Notes.WARNING : "",
           count,
           test.size,
-          theirs.map(names -> ", or their " + names.title() + ",").orElse(""));
+          theirs.map(names -> ", or their " + names.title() + ",").orElse(""),
+          matters ? ", so scores may be too good" : "");
       if (clips.isPresent() && test.clips.isPresent()) {
         Set<Long> trained =
             IntStream.range(0, size).mapToObj(clips.get()::name).collect(Collectors.toSet());
@@ -234,9 +238,9 @@ public class People {
                 .mapToObj(test.clips.get()::name)
                 .filter(trained::contains)
                 .count();
-        all.addIf(
+        all.warnIf(
             frames > 0,
-            "%,d of %,d test images are frames of clips in the training data. Results may look too good.",
+            "%,d of %,d test images are frames of clips in the training data, so scores may be too good.",
             frames,
             test.size);
       }

@@ -20,9 +20,10 @@ public record Proposal(DataSpec spec, List<String> notes) {
     List<String> classes = data.labels().names();
     Labels.noteCombined(classes, notes);
     List<String> rare = List.copyOf(data.labelled().rareClasses());
-    notes.addIf(
+    notes.warnIf(
         !rare.isEmpty() && data.size() >= RareValueSuppression.LEAST_COUNTED,
-        "Fewer than five people have class %s. A definition names it, but counts it as five samples.",
+        "Fewer than five people have class %s. A run's definition reveals its name, but reports"
+            + " five samples.",
         DataSpec.listed(rare));
     return data.samples().propose(data, classes, notes);
   }

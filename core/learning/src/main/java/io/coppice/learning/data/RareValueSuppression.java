@@ -61,7 +61,7 @@ public final class RareValueSuppression {
         merged.noting(notes.list()),
         persons,
         bounds -> bounds,
-        "are higher or lower than those of five people. They count as that limit");
+        "were clipped for privacy, because fewer than five people have such high or low values");
   }
 
   /**
@@ -87,7 +87,7 @@ public final class RareValueSuppression {
   static Dataset withoutWildValues(Dataset data, UnaryOperator<Bounds> limits) {
     return data.height() > 1 || data.size() < RareValueSuppression.LEAST_COUNTED
         ? data
-        : clamped(data, data.sources(), limits, "are far from all others. Training limits them");
+        : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");
   }
 
   /** Leaves nobody more samples than five people have. */
@@ -97,7 +97,11 @@ public final class RareValueSuppression {
     int most = sizes.length < LEAST_PEOPLE ? 0 : sizes[sizes.length - LEAST_PEOPLE];
     int[] kept = Arrays.stream(people).flatMapToInt(own -> evenly(own, most)).sorted().toArray();
     return data.subset(kept)
-        .counting(data, format(", because fewer than five people have more than %,d each.", most));
+        .counting(
+            data,
+            format(
+                ", so that nobody stands out: fewer than five people have more than %,d each.",
+                most));
   }
 
   private static IntStream evenly(int[] samples, int most) {
@@ -128,7 +132,7 @@ public final class RareValueSuppression {
         IntStream others = IntStream.range(0, data.size()).filter(i -> !covered.get(i));
         if (covered.cardinality() < data.size() && areFew(others, data::person)) {
           return data.where(covered::get)
-              .counting(data, ", because columns of 0 and 1 single out fewer than five people.");
+              .counting(data, ", because one-hot columns would single out fewer than five people.");
         }
       }
     }

@@ -180,9 +180,9 @@ public final class NoisyHistograms {
     }
     Notes notes = new Notes();
     double unknown = counts[length() - 1];
-    notes.addIf(
+    notes.warnIf(
         unknown > 4 * spread,
-        "About %,.0f people have no label, or a class that --data lacks. Training leaves them out.",
+        "About %,.0f people have no label, or a class that --data lacks, so training skips them.",
         unknown);
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
@@ -222,9 +222,10 @@ public final class NoisyHistograms {
             .filter(c -> ofClass[c] < learnable)
             .mapToObj(asked.classes()::get)
             .toList();
-    notes.addIf(
+    notes.warnIf(
         !rare.isEmpty(),
-        "Fewer than about %,.0f people have class %s. Under this noise, the model may miss it.",
+        "Fewer than about %,.0f people have class %s, so the privacy noise may keep the model"
+            + " from learning it.",
         learnable,
         DataSpec.listed(rare));
     double least = Math.max(learnable, Arrays.stream(ofClass).max().orElse(0) / MOST_UNEVEN);

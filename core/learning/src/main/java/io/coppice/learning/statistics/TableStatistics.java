@@ -40,13 +40,13 @@ public record TableStatistics(
   /** What the figures of some columns leave out, in sentences. */
   public List<String> caveats() {
     Notes notes = new Notes();
-    notes.addIf(
+    notes.warnIf(
         !unread.isEmpty(),
-        "An agent lacks or does not read %s: its rows count as missing.",
+        "An agent lacks or does not read %s, so its rows are counted as missing there.",
         DataSpec.listed(unread));
-    notes.addIf(
+    notes.warnIf(
         !overflowed.isEmpty(),
-        "Too many words in %s: only the most frequent ones of each agent show.",
+        "There are too many categories in %s, so only each agent's most frequent ones are shown.",
         DataSpec.listed(overflowed));
     return notes.list();
   }
@@ -80,13 +80,17 @@ public record TableStatistics(
     if (useful.isEmpty() || (label instanceof Distribution.Numbers && fault(label).isPresent())) {
       throw new DataFormatException(
           "%s",
-          ("In groups of five people, too few values differ. " + String.join(" ", caveats()))
+          ("The statistics found no column whose values differ between groups of five people. "
+                  + String.join(" ", caveats()).replace(Notes.WARNING, ""))
               .strip());
     }
-    notes.addIf(!reasons.isEmpty(), "Left out after the statistics: %s.", DataSpec.listed(reasons));
+    notes.warnIf(
+        !reasons.isEmpty(),
+        "The statistics show that these columns cannot be used for training: %s.",
+        DataSpec.listed(reasons));
     notes.addIf(
         !others.isEmpty(),
-        "The statistics count rare words as 'other': %s.",
+        "Categories that are rare at their agent were merged into 'other': %s.",
         DataSpec.listed(others));
     List<Feature> features = useful.stream().map(column -> feature(column, useful.size())).toList();
     DataSpec spec = DataSpec.ofColumns(asked.label(), features, ignored);
@@ -109,7 +113,7 @@ public record TableStatistics(
       return Optional.of("no agent has five people with a value");
     }
     if (column instanceof Distribution.Words words && 2 * words.other() > words.filled()) {
-      return Optional.of("its words are too rare or too many");
+      return Optional.of("its categories are too rare or too many");
     }
     boolean isConstant =
         switch (column) {
@@ -143,14 +147,14 @@ public record TableStatistics(
     long each =
         Math.max(RareValueSuppression.LEAST_PEOPLE, found.other() / Math.max(1, rare.size()));
     rare.forEach(name -> counts.put(name, each));
-    notes.addIf(
+    notes.warnIf(
         !rare.isEmpty(),
-        "The statistics do not show class %s: too rare at each agent. It counts as %,d rows.",
+        "Class %s is too rare at each agent to appear in the statistics, so %,d rows are assumed.",
         DataSpec.listed(rare),
         each);
     notes.addIf(
         rare.isEmpty() && found.other() > 0,
-        "%,d rows have a class that is rare at their agent. The shares leave them out.",
+        "The class shares exclude %,d rows, because their class is rare at their agent.",
         found.other());
     double all = counts.values().stream().mapToDouble(count -> count).sum();
     return spec.with(

@@ -84,7 +84,7 @@ class PiecewiseLinearEncodingTest {
     assertThat(table(100, i -> i + 30.5).fit(spec).notes())
         .singleElement()
         .asString()
-        .startsWith("x: 23 of 100 values are well outside the model's range, 2.5 to 97.5");
+        .contains("well outside the model's range", "x (23 of 100 outside 2.5 to 97.5)");
   }
 
   @Test

@@ -79,7 +79,7 @@ class RareValueSuppressionTest {
             patients(lab),
             spec(new Feature.Category("x", IntStream.range(0, 100).mapToObj(lab).toList())));
     assertThat(alike(data)).containsExactly(600L);
-    assertThat(data.notes().toString()).contains("x: too few people may share the word in 600");
+    assertThat(data.notes().toString()).contains("most frequent one: x (600 cells)");
   }
 
   @ParameterizedTest
@@ -195,7 +195,7 @@ class RareValueSuppressionTest {
   void namesAreNoFeatureAndStayPeopleIfTheOwnerKeepsThem() throws IOException {
     DataSpec spec = spec(new Feature.Category("patient", List.of("P0", "P1")));
     assertThatThrownBy(() -> protect(patients(p -> p + ".5"), spec))
-        .hasMessageContaining("names people");
+        .hasMessageContaining("identifies people");
     Files.writeString(directory.resolve("data.yaml"), "keep: [patient]");
     Dataset kept = table("patient,x,label", 600, i -> "P" + i / 6 + "," + i + ".5," + i / 6 % 2);
     assertThat(alike(protect(kept, spec))).containsExactly(600L);
@@ -213,7 +213,7 @@ class RareValueSuppressionTest {
     Dataset data =
         protect(table("x,label", 60, i -> i + ".5," + (i < 4 ? rare : i % 2)), spec(number("x")));
     assertThat(data.classNames()).containsOnly("0", "1");
-    assertThat(data.notes().toString()).contains("Left out: 4 of 60");
+    assertThat(data.notes().toString()).contains("Warning: Skipped 4 of 60");
   }
 
   @ParameterizedTest

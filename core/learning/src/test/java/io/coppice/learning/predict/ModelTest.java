@@ -123,7 +123,7 @@ class ModelTest {
     try (Model saved = Model.open(file)) {
       assertThatThrownBy(() -> saved.predict("hello".getBytes(StandardCharsets.UTF_8)))
           .isInstanceOf(DataFormatException.class)
-          .hasMessage("This file is no image.");
+          .hasMessage("This file is not an image.");
     }
     List<Double> loud = List.of(33.0, 33.0, 33.0);
     DataSpec signals = DataSpec.numbered(3).scaledBy(new PixelScaling(loud, loud));

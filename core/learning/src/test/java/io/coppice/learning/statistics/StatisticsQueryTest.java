@@ -209,7 +209,7 @@ class StatisticsQueryTest {
   void noNameBecomesAWord() throws IOException {
     Dataset data = table("patient_id,lab,label", 600, i -> i + "," + (1000 + i / 10) + "," + i % 2);
     assertThatThrownBy(() -> ValueGroup.of(data, asking(words("patient_id")), true))
-        .hasMessageContaining("names people");
+        .hasMessageContaining("identifies people");
     assertThat(ValueGroup.of(data, asking(words("lab")), true).getFirst())
         .allMatch(group -> group.word().isEmpty());
   }
@@ -263,7 +263,7 @@ class StatisticsQueryTest {
     assertThat(diagnosis.counts()).containsEntry("flu", 405L).hasSizeGreaterThan(140);
     assertThat(diagnosis.missing()).isEqualTo(50);
     assertThat(found.proposal().notes())
-        .anyMatch(note -> note.startsWith("Too many words in diagnosis"));
+        .anyMatch(note -> note.startsWith("Warning: There are too many categories in diagnosis"));
     assertThat(statistics(sites[0], sites[1]).caveats()).isEmpty();
   }
 
@@ -290,7 +290,7 @@ class StatisticsQueryTest {
     assertThat(ValueGroup.leftOut(second, asked, true))
         .satisfiesExactly(
             absent -> assertThat(absent).contains("You lack", "'missing: [work]'"),
-            unread -> assertThat(unread).contains("Not read here", "date_of_death"));
+            unread -> assertThat(unread).contains("not used here", "date_of_death"));
 
     TableStatistics found = statistics(first, second);
     assertThat(found.columns()).extracting(Distribution::missing).containsExactly(0L, 200L, 100L);

@@ -458,7 +458,7 @@ class RunDraftTest {
       textBlock =
           """
           classes: [a, b]                    | f:2:17: data.classes has 2 names; it must have model.classes, 3.
-          classes: [a, b, b]                 | f:2:17: data: The class 'b' is there twice; each needs its own name.
+          classes: [a, b, b]                 | f:2:17: data: The class 'b' occurs twice; each needs its own name.
           means: [1, x]                      | f:2:15: data: means[2] must be a number.
           columns: [{name: a, kind: word}]   | f:2:17: data: columns[1] must have the kind number or category.
           columns: [{name: a, kind: number, men: 1}] | data: There is no columns[1].men; choose from deviation, fill, mean, name, ramps.

@@ -108,7 +108,7 @@ class TableTrainingTest {
     RunDefinition run = define(first, isByHand ? new RunDraft().set(columns) : new RunDraft());
 
     assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
-    assertThat(run.fit(other).notes()).anyMatch(note -> note.startsWith("x: "));
+    assertThat(run.fit(other).notes()).anyMatch(note -> note.matches("Warning: .*: x \\(.*"));
   }
 
   @ParameterizedTest

@@ -8,6 +8,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.image.Images;
 import java.nio.file.Path;
@@ -64,7 +65,9 @@ public final class NumpyReader {
     others.removeAll(named(arrays, train, kinds));
     others.removeAll(named(arrays, TEST, kinds));
     List<String> notes =
-        others.isEmpty() ? List.of() : List.of("Left out: " + DataSpec.listed(others) + ".");
+        others.isEmpty()
+            ? List.of()
+            : List.of(Notes.WARNING + "Skipped these arrays: " + DataSpec.listed(others) + ".");
     return new DataSource(
         () -> read(arrays, train).noting(notes),
         named(arrays, TEST, kinds).isEmpty()
@@ -199,7 +202,7 @@ public final class NumpyReader {
         values[i][v] = (float) samples.number(i * size + layout.source(v));
         if (!Float.isFinite(values[i][v])) {
           throw new DataFormatException(
-              "%s: Sample %d has a value that is no number: %s. np.nan_to_num replaces it.",
+              "%s: Sample %d has a value that is not a finite number: %s. np.nan_to_num replaces it.",
               samples.where(), i, values[i][v]);
         }
       }

@@ -138,7 +138,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
         throw new UnusableException(
             this,
             type == FileType.Unknown
-                ? "is no image"
+                ? "is not an image"
                 : "has the format " + type.getName() + "; save it as JPEG or PNG");
       }
       if (type == FileType.WebP) {
@@ -169,9 +169,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
       boolean isCutOff = isEnd(e) || warnings.stream().anyMatch(ImageFile::isDamage);
       throw new UnusableException(
           this,
-          isCutOff
-              ? "ends too early"
-              : "is damaged, or a kind of image that Coppice cannot decode");
+          isCutOff ? "is truncated" : "is damaged, or a kind of image that Coppice cannot decode");
     }
   }
 

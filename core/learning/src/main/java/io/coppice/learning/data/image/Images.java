@@ -241,8 +241,8 @@ public final class Images implements Samples {
   private static List<String> aboutRange(byte[] high) {
     return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16)
         ? List.of(
-            "The images use only the lowest 12 of their 16 bits, so a pretrained network sees them"
-                + " almost black. Multiply their values by 16.")
+            "Warning: The images use only the lowest 12 of their 16 bits, so a pretrained network"
+                + " sees them almost black. Multiply their values by 16.")
         : List.of();
   }
 
@@ -308,7 +308,7 @@ public final class Images implements Samples {
     Set<String> lost = new TreeSet<>(all.stream().map(r -> r.sample.className).toList());
     good.forEach(result -> lost.remove(result.sample.className));
     return format(
-        "Left out: %,d of %,d images. %s%s",
+        "Warning: Skipped %,d of %,d images. %s%s",
         all.size() - good.size(),
         all.size(),
         first,
@@ -317,7 +317,7 @@ public final class Images implements Samples {
 
   private static String resized(Size size) {
     return format(
-        "The images become %d x %d, scaled and cropped. For another size, add --set"
+        "The images are scaled and cropped to %d x %d. For another size, add --set"
             + " \"data.pictures.size=[HEIGHT, WIDTH]\".",
         size.width(), size.height());
   }
@@ -350,7 +350,7 @@ public final class Images implements Samples {
   @Override
   public DataSpec propose(Dataset data, List<String> classes, Notes notes) {
     notes.addIf(!advice.isEmpty(), advice);
-    notes.addIf(classes.size() == 1, "All images are of one class, %s.", DataSpec.listed(classes));
+    notes.warnIf(classes.size() == 1, "All images are of one class, %s.", DataSpec.listed(classes));
     return Samples.super.propose(data, classes, notes);
   }
 

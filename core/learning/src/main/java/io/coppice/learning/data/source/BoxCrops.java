@@ -69,15 +69,14 @@ final class BoxCrops {
     try {
       photo = new Photo(file);
     } catch (DataFormatException e) {
-      tally.add(
-          "Left out: %s that cannot be read", "photo", e.getMessage().replaceFirst("\\.$", ""));
+      tally.add("Skipped %s that cannot be read", "photo", e.getMessage().replaceFirst("\\.$", ""));
       return;
     }
     if (!sheets.stream().allMatch(sheet -> fits(sheet, photo.box(), file.name()))) {
       return;
     }
     if (sheets.isEmpty()) {
-      tally.add("Taken for background: %s without a label file", "photo", file.name());
+      tally.add("Used %s without a label file as background", "photo", file.name());
     }
     List<Box> taken = new ArrayList<>();
     Set<Map.Entry<Box, String>> seen = new HashSet<>();
@@ -92,7 +91,7 @@ final class BoxCrops {
             samples.add(sample(photo, box.get(), mark.className(), mark.place()));
             boxes++;
           } else {
-            tally.add("Left out: %s that the photo has twice", "box", mark.place());
+            tally.add("Skipped %s that the photo has twice", "box", mark.place());
           }
         }
       }
@@ -136,8 +135,8 @@ final class BoxCrops {
         Math.abs(sheet.height() * photo.width() / sheet.width() - photo.height()) <= 2;
     tally.add(
         isScaled
-            ? "Scaled the boxes of %s whose labels name another size"
-            : "Left out: %s whose labels name other proportions",
+            ? "Scaled the boxes of %s whose labels state another image size"
+            : "Skipped %s whose labels state another aspect ratio",
         "photo",
         name);
     return isScaled;
@@ -154,17 +153,17 @@ final class BoxCrops {
     if (!(DoubleStream.of(left, top, right, bottom).allMatch(Double::isFinite)
         && left < right
         && top < bottom)) {
-      tally.add("Left out: %s with broken coordinates", "box", mark.place());
+      tally.add("Skipped %s with broken coordinates", "box", mark.place());
       return Optional.empty();
     }
     double width = Math.min(right, photo.width()) - Math.max(left, 0);
     double height = Math.min(bottom, photo.height()) - Math.max(top, 0);
     if (width <= 0 || 2 * width * height < (right - left) * (bottom - top)) {
-      tally.add("Left out: %s mostly outside the photo", "box", mark.place());
+      tally.add("Skipped %s mostly outside the photo", "box", mark.place());
       return Optional.empty();
     }
     if (right - left > width + 2 || bottom - top > height + 2) {
-      tally.add("Cut to the photo: %s partly outside it", "box", mark.place());
+      tally.add("Clipped %s partly outside the photo", "box", mark.place());
     }
     int x = Math.clamp(Math.round(left), 0, photo.width() - 1);
     int y = Math.clamp(Math.round(top), 0, photo.height() - 1);
@@ -183,10 +182,10 @@ final class BoxCrops {
     } else if (mark.isCrowd() || mark.className().matches(SKIPPED)) {
       fault = "marked as a crowd, or to be ignored";
     } else if (box.longerSide() < LEAST_SIDE || Math.min(box.width(), box.height()) < 2) {
-      fault = "too tiny: shorter than " + LEAST_SIDE + " pixels, or thinner than 2";
+      fault = "shorter than " + LEAST_SIDE + " pixels, or thinner than 2";
     }
     if (!fault.isEmpty()) {
-      tally.add("Left out: %s " + fault, "box", mark.place());
+      tally.add("Skipped %s " + fault, "box", mark.place());
     }
     return fault.isEmpty();
   }

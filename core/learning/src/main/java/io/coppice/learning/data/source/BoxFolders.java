@@ -117,7 +117,7 @@ final class BoxFolders {
     if (sheets.isEmpty()) {
       throw new DataFormatException(
           "%s has labels in %s format, but none can be used. %s",
-          root, formatName, String.join(" ", tally.notes()));
+          root, formatName, String.join(" ", tally.notes()).replace(Notes.WARNING, ""));
     }
     for (Part part : List.of(Part.TRAIN, Part.TEST, Part.VALIDATION)) {
       files.stream()
@@ -136,7 +136,7 @@ final class BoxFolders {
               photo -> sheets.computeIfAbsent(photo, _ -> new ArrayList<>()).add(sheet),
               () ->
                   tally.add(
-                      "Left out: the labels of %s that cannot be found, or whose name several files have",
+                      "Skipped the labels of %s that cannot be found, or whose name is ambiguous",
                       "photo", sheet.photos().getFirst()));
     }
   }
@@ -149,7 +149,7 @@ final class BoxFolders {
       BoxFormats.voc(file, name(file), parser)
           .ifPresentOrElse(
               found::add,
-              () -> tally.add("Left out: %s with malformed XML, or a DOCTYPE", "file", name(file)));
+              () -> tally.add("Skipped %s with malformed XML, or a DOCTYPE", "file", name(file)));
     }
     return found;
   }
@@ -304,7 +304,7 @@ final class BoxFolders {
 
   /** Notes why a table beside the photos gives no sites and people. */
   void leaveOut(String problem) {
-    tally.add("Left out: %s", "table", problem.replaceFirst("\\.$", ""));
+    tally.add("Skipped %s", "table", problem.replaceFirst("\\.$", ""));
   }
 
   /** The crops of the boxes, and of background. */
@@ -317,7 +317,7 @@ final class BoxFolders {
           || (formatName.equals("YOLO") && labelled.contains(photo.getParent()))) {
         parts.computeIfAbsent(partOfPhoto(photo), _ -> new ArrayList<>()).add(photo);
       } else {
-        tally.add("Left out: %s without labels", "image", name(photo));
+        tally.add("Skipped %s without labels", "image", name(photo));
       }
     }
     // Competitions publish their test photos without boxes.
@@ -336,8 +336,7 @@ final class BoxFolders {
         .flatMap(List::stream)
         .forEach(
             photo ->
-                tally.add(
-                    "Left out: %s, neither for training nor for tests", "photo", name(photo)));
+                tally.add("Skipped %s outside the training and test data", "photo", name(photo)));
     return new DataSource(
         () -> crops(train, true).noting(tally.notes()), test.map(own -> () -> crops(own, false)));
   }
@@ -359,14 +358,15 @@ final class BoxFolders {
             formatName);
     if (crops.boxes() == 0) {
       throw new DataFormatException(
-          "%s has %s, but no usable box. %s", root, what, String.join(" ", crops.notes()));
+          "%s has %s, but no usable box. %s",
+          root, what, String.join(" ", crops.notes()).replace(Notes.WARNING, ""));
     }
     List<Images.Sample> samples = crops.samples();
     Notes notes = new Notes();
     notes.add(
         "The samples of %s are %,d boxes, and %,d crops without a box as the class %s.",
         what, crops.boxes(), samples.size() - crops.boxes(), Images.BACKGROUND);
-    notes.addIf(
+    notes.warnIf(
         samples.size() == crops.boxes() && isTraining,
         "The boxes leave no room for background, so add photos without objects.");
     crops.notes().forEach(note -> notes.add("%s", note));

@@ -46,11 +46,9 @@ public final class Datasets {
 
     /** What a person should know about both parts. */
     public List<String> notes() {
-      return Stream.of(
-              train.notes(), test.notes(), train.notesOnDividing(test), untested(), early())
-          .flatMap(List::stream)
-          .distinct()
-          .toList();
+      return Notes.ordered(
+          Stream.of(train.notes(), test.notes(), train.notesOnDividing(test), untested(), early())
+              .flatMap(List::stream));
     }
 
     /** The owner's own test rows may lie between the training rows of a log. */
@@ -64,7 +62,7 @@ public final class Datasets {
       return count > 0 && train.grouping().areNeighboursAlike()
           ? List.of(
               format(
-                  "%,d of %,d test rows lie between training rows in time. Results may look too good.",
+                  "Warning: %,d of %,d test rows lie between training rows in time, so scores may be too good.",
                   count, test.size()))
           : List.of();
     }
@@ -79,7 +77,11 @@ public final class Datasets {
       classes.removeAll(test.classNames());
       return classes.isEmpty() || train.target().isPresent()
           ? List.of()
-          : List.of("There is nothing to test " + DataSpec.listed(List.copyOf(classes)) + " with.");
+          : List.of(
+              Notes.WARNING
+                  + "The test data have no samples of these classes: "
+                  + DataSpec.listed(List.copyOf(classes))
+                  + ".");
     }
   }
 
@@ -239,7 +241,8 @@ public final class Datasets {
 
   private static String unlabelled(Dataset test) {
     return format(
-        "%s has no usable labels, so it is left out. A fifth of the other data is kept for tests.",
+        "Warning: %s has no usable labels, so it is skipped, and a fifth of the other data is"
+            + " held out for tests.",
         TableSamples.of(test).map(rows -> rows.table().file().toString()).orElse("The test data"));
   }
 
@@ -255,13 +258,14 @@ public final class Datasets {
                       return (tested > 0 || own.length < 1 / HELD_OUT) && 2 * tested <= own.length;
                     });
     notes.add(
-        "The latest fifth%s%s is kept for tests, by the column %s.",
+        "The latest fifth%s%s is held out for tests, ordered by %s.",
         isFair ? "" : " of each class",
         sites.isEmpty() ? "" : " at each site",
         all.grouping().timeline().orElseThrow().column());
-    notes.addIf(
+    notes.warnIf(
         !isFair,
-        "The classes come at different times, so a drift can pass for a class. Results may look too good.");
+        "The classes occur at different times, so the model may learn a drift instead of the"
+            + " class, and scores may be too good.");
     return isFair ? latest : ofEach(all, sites, site -> HoldOut.latestOfEachClass(site, HELD_OUT));
   }
 
@@ -305,10 +309,10 @@ public final class Datasets {
     boolean hasTimes = all.grouping().timeline().isPresent();
     BitSet heldOut =
         hasTimes ? latest(all, sites.apply(all), notes) : HoldOut.random(all, HELD_OUT);
-    notes.addIf(
+    notes.warnIf(
         !hasTimes && all.grouping().areNeighboursAlike(),
-        "Neighbouring rows are alike, as in a log, so results on random test rows may look too"
-            + " good. Add a column with times, or separate test data.");
+        "Neighbouring rows are similar, as in a time series, so scores on random test rows may be"
+            + " too good. Add a time column, or provide separate test data.");
 
     Dataset train = all.where(i -> !heldOut.get(i)).noting(notes.list());
     return new Parts(train, all.where(heldOut::get), true);

@@ -5,6 +5,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.array.NumpyArrays;
 import io.coppice.learning.data.array.NumpyReader;
 import io.coppice.learning.data.image.PublishedData;
@@ -71,7 +72,7 @@ final class Formats {
       case "npz" -> NumpyReader.of(NumpyArrays.in(file));
       case "npy" -> NumpyReader.ofSamples(file);
       case "zip", "tar", "tgz", "7z", "rar" ->
-          throw new DataFormatException("Unpack %s first, and name its folder.", file);
+          throw new DataFormatException("Unpack %s first, and give the path of its folder.", file);
       default ->
           throw new DataFormatException(
               "%s must end in .csv, .tsv, .txt, .xlsx, .json, .jsonl, .avro, .parquet or .npz.",
@@ -201,7 +202,11 @@ final class Formats {
     List<String> notes =
         others.isEmpty()
             ? List.of()
-            : List.of("Left out: " + names(others) + ", neither for training nor tests.");
+            : List.of(
+                Notes.WARNING
+                    + "Skipped "
+                    + names(others)
+                    + ", which is named neither train nor test.");
     if (!train.isEmpty() && !test.isEmpty()) {
       found.add(
           new DataSource(

@@ -257,7 +257,7 @@ final class ImageFolders {
     inmost.folders.forEach(
         folder -> folder.allImages().forEach(path -> all.add(sample(path, folder.name(), 0))));
     Notes notes = new Notes();
-    leftOut("file%s without an image", root.all(Folder::others).toList(), notes);
+    leftOut("non-image file%s", root.all(Folder::others).toList(), notes);
     return Optional.of(Images.read(all).noting(notes.list()));
   }
 
@@ -304,14 +304,15 @@ final class ImageFolders {
     for (ImageMetadata table : tables) {
       if (table.covers(samples)) {
         notes.add(
-            "The %s give the classes; %s may add sites and people.",
+            "The classes come from the %s; %s may add sites and people.",
             labels, relative(table.file()));
         return table.read(samples);
       }
     }
-    notes.addIf(
+    notes.warnIf(
         !tables.isEmpty(),
-        "No table names all %,d images, so their sites and people are unknown; give each a row with its path, such as %s.",
+        "No table lists all %,d images, so their sites and people are unknown; give each image a"
+            + " row with its path, such as %s.",
         samples.stream().map(sample -> sample.file().name()).distinct().count(),
         samples.getFirst().file().name());
     return Images.read(samples, (rows, content) -> NamedPeople.ofImages(samples, rows, content));
@@ -346,8 +347,8 @@ final class ImageFolders {
     if (classes.stream().anyMatch(folder -> folder.name().matches(NO_CLASS))
         && classes.stream().anyMatch(folder -> folder.name().matches(MASKS))) {
       throw new DataFormatException(
-          "%s has images and masks, so each pixel has a class; Coppice needs a folder for each"
-              + " class.",
+          "%s has images with segmentation masks, but Coppice classifies whole images; make a"
+              + " folder for each class.",
           part.path);
     }
   }
@@ -377,7 +378,7 @@ final class ImageFolders {
     Notes notes = new Notes();
     for (Folder folder : used.equals(List.of(inmost)) ? List.<Folder>of() : inmost.folders) {
       if (!used.contains(folder)) {
-        notes.add("Left out: %s, neither for training nor for tests.", folder.name());
+        notes.warn("Skipped %s, which is named neither train nor test.", folder.name());
       }
     }
     List<Path> homeless =
@@ -385,19 +386,27 @@ final class ImageFolders {
             .distinct()
             .flatMap(folder -> folder.images.stream())
             .toList();
-    leftOut("image%s beside the folders of the classes", homeless, notes);
+    leftOut("image%s outside the class folders", homeless, notes);
     List<Path> others = new ArrayList<>(root.all(Folder::others).toList());
     tables.forEach(table -> others.remove(table.file()));
-    leftOut("file%s without an image", others, notes);
+    leftOut("non-image file%s", others, notes);
     leftOut("folder%s without further images", root.all(Folder::empty).toList(), notes);
     return notes.list();
+  }
+
+  /** What file managers leave in folders. */
+  private static boolean isClutter(Path path) {
+    return path.getFileName().toString().matches("(?i)\\..*|__MACOSX|thumbs\\.db|desktop\\.ini");
   }
 
   private static void leftOut(String things, List<Path> paths, Notes notes) {
     if (!paths.isEmpty()) {
       notes.add(
-          "Left out: %,d %s (%s).",
-          paths.size(), format(things, paths.size() == 1 ? "" : "s"), Formats.names(paths));
+          "%sSkipped %,d %s (%s).",
+          paths.stream().allMatch(ImageFolders::isClutter) ? "" : Notes.WARNING,
+          paths.size(),
+          format(things, paths.size() == 1 ? "" : "s"),
+          Formats.names(paths));
     }
   }
 

@@ -3,6 +3,7 @@ package io.coppice.learning.data.source;
 import static io.coppice.learning.Numbers.count;
 import static io.coppice.learning.Preconditions.format;
 
+import io.coppice.learning.data.Notes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -30,7 +31,7 @@ final class Tally {
         (kind, all) ->
             notes.add(
                 format(
-                    "%s (%s%s).",
+                    Notes.WARNING + "%s (%s%s).",
                     format(kind.sentence, count(all.size(), kind.noun)),
                     String.join("; ", all.subList(0, Math.min(NAMED, all.size()))),
                     all.size() > NAMED ? "; ..." : "")));

@@ -46,8 +46,8 @@ record ClassColumn(Optional<Column> column, String remark) {
         && !table.classLines().isEmpty()
         && table.columns().stream().noneMatch(ClassColumn::isPossible)) {
       return unknown(
-          "%s: The table seems to lie on its side, with the classes in this line; save it with a"
-              + " row for each sample. If it has that, choose the column with --label.",
+          "%s: The table seems to be transposed, with the classes in this line. Save it with one"
+              + " row per sample or, if it has that already, choose the label column with --label.",
           table.classLines().getFirst());
     }
     if (wanted.isPresent()) {
@@ -55,7 +55,7 @@ record ClassColumn(Optional<Column> column, String remark) {
       return found.isPresent()
           ? new ClassColumn(found, "")
           : unknown(
-              "%s has no column %s for the classes; it has %s; choose one with --label.",
+              "%s has no label column %s; it has %s. Choose one with --label.",
               table.file(), wanted.get(), table.listed());
     }
     if (!table.images().isEmpty() && table.columns().size() < 2) {
@@ -80,15 +80,20 @@ record ClassColumn(Optional<Column> column, String remark) {
           others.isEmpty()
               ? ""
               : format(
-                  "'%s' is the label, because of its name. Others with few values: %s. Choose with"
-                      + " --label %s",
-                  usual.get().name(), shown(others, Column::name), quoted(others.getFirst())));
+                  (usual.get().name().equalsIgnoreCase("class")
+                          ? Notes.WARNING
+                          : "") // often a feature
+                      + "The label is '%s', because of its name. Other columns with few values: %s. To predict"
+                      + " another one, add --label %s",
+                  usual.get().name(),
+                  shown(others, Column::name),
+                  quoted(others.getFirst())));
     }
     if (few.size() == 1 && !Role.isBackground(few.getFirst())) {
       return new ClassColumn(
           Optional.of(few.getFirst()),
           format(
-              "'%s' is the label, because only this column has few values. For another one, add"
+              "Warning: The label is '%s', because only this column has few values. To predict another one, add"
                   + " --label COLUMN",
               few.getFirst().name()));
     }
@@ -99,7 +104,7 @@ record ClassColumn(Optional<Column> column, String remark) {
         table.file(),
         few.isEmpty()
             ? "It may hold classes or numbers"
-            : "Any with numbers will do, and these may hold classes: "
+            : "It can be any numeric column, or one of these, which may hold classes: "
                 + shown(few, ClassColumn::described),
         quoted(likely));
   }
@@ -139,7 +144,7 @@ record ClassColumn(Optional<Column> column, String remark) {
             new ClassColumn(
                 Optional.of(missing.getFirst()),
                 format(
-                    "'%s' is the label, because %s lacks it.",
+                    "The label is '%s', because %s lacks it.",
                     missing.getFirst().name(), test.file().getFileName())))
         : Optional.empty();
   }
@@ -153,7 +158,7 @@ record ClassColumn(Optional<Column> column, String remark) {
   /** Why a table cannot be learned. */
   static String onlyOne(Table table) {
     return format(
-        "%s has only the column %s; to learn, it needs one with the classes and others.",
+        "%s has only the column %s; training needs a label column and at least one feature.",
         table.file(), table.columns().getFirst().name());
   }
 
@@ -229,10 +234,10 @@ record ClassColumn(Optional<Column> column, String remark) {
         && column.orElseThrow().isNumber()) {
       notes.add(
           labels.target().isPresent()
-              ? "%s has %,d different numbers, so the model predicts a number. For classes, write"
-                  + " 'predict: classes' or 'ranges: [LIMIT, ...]' in %s."
-              : "%s has %,d different numbers, and each is a class. If they measure something,"
-                  + " write 'predict: number' in %s.",
+              ? "%s has %,d different numbers, so the model predicts a number (regression). For classes,"
+                  + " add 'predict: classes' or 'ranges: [LIMIT, ...]' to %s."
+              : "Warning: %s has %,d different numbers, and each is treated as a class. If they are"
+                  + " measurements, add 'predict: number' to %s.",
           column.get().name(),
           labels.classes().size(),
           TableOptions.FILE);
@@ -260,8 +265,8 @@ record ClassColumn(Optional<Column> column, String remark) {
           rows.length,
           format(
               Labels.areTooMany(column.different(), column.filled())
-                  ? "%s: %s has too many different words to hold the classes."
-                  : "%s: %s has words, so it is no number to predict.",
+                  ? "%s: %s has too many different values to be a label with classes."
+                  : "%s: %s contains text, so it cannot be predicted as a number.",
               table.file(),
               column.name()));
     }

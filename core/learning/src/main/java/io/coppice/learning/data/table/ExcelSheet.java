@@ -59,7 +59,8 @@ record ExcelSheet(Path file, String name) implements Lines {
       List<String> others =
           sheets.stream().map(Sheet::getName).filter(name -> !name.equals(first)).toList();
       if (!others.isEmpty()) {
-        notes.add("%s: Only the sheet '%s' is read, not %s.", file, first, DataSpec.listed(others));
+        notes.warn(
+            "%s: Only the sheet '%s' is read, not %s.", file, first, DataSpec.listed(others));
       }
       return new ExcelSheet(file, first);
     }

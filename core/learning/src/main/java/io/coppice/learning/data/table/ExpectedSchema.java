@@ -160,7 +160,7 @@ public final class ExpectedSchema {
                             + (hasIdentifier()
                                 ? "; each has a privacy budget of its own"
                                 : "; if that never changes, write 'identifier: " + name + "'"))
-                .orElse("each sample; if a column names people, write 'together: COLUMN'")));
+                .orElse("each sample; if a column identifies people, write 'together: COLUMN'")));
     lines.values().removeIf(List::isEmpty);
     return lines;
   }
@@ -249,9 +249,11 @@ public final class ExpectedSchema {
     Kind kind = kinds.get(column);
     found.addIf(kind == Kind.UNREAD, "It reads %s (%s).", column.name(), column.role().reason);
     found.addIf(
-        kind == Kind.NUMBERS && !asNumber, "It reads the numbers of %s as words.", column.name());
+        kind == Kind.NUMBERS && !asNumber,
+        "It reads the numbers of %s as categories.",
+        column.name());
     found.addIf(
-        kind == Kind.WORDS && asNumber, "It reads the words of %s as numbers.", column.name());
+        kind == Kind.WORDS && asNumber, "It reads the categories of %s as numbers.", column.name());
   }
 
   /**

@@ -38,10 +38,10 @@ public final class ImageTable {
         missing.add(name);
       }
     }
-    String note = "Left out: %,d of %,d rows, because there are no images %s.";
+    String note = "Skipped %,d of %,d rows, because their images were not found: %s.";
     table
         .notes()
-        .addIf(!missing.isEmpty(), note, missing.size(), table.rows(), DataSpec.listed(missing));
+        .warnIf(!missing.isEmpty(), note, missing.size(), table.rows(), DataSpec.listed(missing));
     table.remove(names);
   }
 

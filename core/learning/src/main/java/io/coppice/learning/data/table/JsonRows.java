@@ -86,7 +86,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
                 return object;
               }
               throw new DataFormatException(
-                  file + " is no table: it must hold a list of objects with the same keys.");
+                  file + " is not a table: it must hold a list of objects with the same keys.");
             })
         .onClose(() -> Lines.close(values));
   }

@@ -2,8 +2,10 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.learning.Preconditions.format;
 
+import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.random.SplitMix64;
@@ -40,6 +42,9 @@ public final class LabelLeaks {
 
   /** Larger tables are sampled. */
   private static final int MOST_CELLS = 2_000_000;
+
+  /** Characters. The advice names all columns anyway. */
+  private static final int WIDTH = 100;
 
   private final Dataset data;
   private final TableSamples rows;
@@ -99,10 +104,21 @@ public final class LabelLeaks {
         "Possible target leakage: the label can be predicted from just %s. If that is known only"
             + " after the outcome, scores are too good, so add 'ignore: [%s]' to data.yaml. If it"
             + " identifies people, add 'together: %s'.",
-        DataSpec.listed(found.keySet().stream().map(name -> name + found.get(name)).toList()),
-        titles.size() > DataSpec.MOST_LISTED ? "COLUMN, ..." : String.join(", ", titles),
+        Notes.brief(found.keySet().stream().map(name -> name + found.get(name)).toList(), WIDTH),
+        String.join(", ", titles),
         titles.size() == 1 ? titles.getFirst() : "COLUMN");
     return notes.list();
+  }
+
+  /** The same for the label and the columns of a run. It never fails, whatever a row holds. */
+  public static List<String> in(Dataset data, DataSpec run) {
+    try {
+      return in(
+          data.labelledBy(run.label(), run.target()),
+          run.columns().stream().map(Feature::name).toList());
+    } catch (DataFormatException _) {
+      return List.of();
+    }
   }
 
   /** How a column gives the label away, as words to append to its name. */

@@ -89,7 +89,8 @@ final class Mapping {
                 .forEach(title -> found.missing.add(found.text(key, title)));
         default -> {
           if (!others.add(key)) { // a second 'ignore' would open the columns of the first
-            throw found.wrong(entry.getKeyNode(), "'%s' occurs twice; make one line of both.", key);
+            throw found.wrong(
+                entry.getKeyNode(), "'%s' occurs twice; merge the two into one line.", key);
           }
           continue;
         }
@@ -207,7 +208,7 @@ final class Mapping {
           present.map(Column::title).orElse(name));
       if (present.isEmpty()) {
         table.addAbsent(name);
-        table.notes().add("%s is declared missing, so it counts as empty in every row.", name);
+        table.notes().add("%s is declared missing, so it is treated as empty in every row.", name);
       }
     }
     // An entry without a column may be for another export, such as the rows to predict.
@@ -228,7 +229,7 @@ final class Mapping {
       Optional<Column> label = ClassColumn.byTitle(table, Optional.empty());
       refuseIf(
           label.isEmpty() && !isForNewRows,
-          "'classes' needs the column with the classes; add 'label: COLUMN' with one of %s.",
+          "'classes' needs to know the label column; add 'label: COLUMN' with one of %s.",
           table.listed());
       refuseIf(!table.options().ranges().isEmpty(), "Write either 'classes' or 'ranges'.");
       label.ifPresent(own -> translate(table, "classes", own, classes));

@@ -66,7 +66,7 @@ public final class MappingAdvice {
     Function<Feature, String> own =
         feature -> guessed.containsKey(feature) ? guessed.get(feature).title() : "YOUR_TITLE";
     return format(
-        " If only the title differs, write 'columns: %s' in %s. If you have no such column, %s.",
+        " If only the name differs, write 'columns: %s' in %s. If you have no such column, %s.",
         braced(sought.stream().map(c -> Map.entry(own.apply(c), c.name())).toList()),
         table.mapping().file(),
         missing);

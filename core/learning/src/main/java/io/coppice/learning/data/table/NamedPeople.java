@@ -153,8 +153,7 @@ public final class NamedPeople extends People {
     int window = table.map(own -> own.options().window()).orElse(1);
     if (table.isPresent() && table.get().options().stride() != window) {
       throw new DataFormatException(
-          "With privacy.epsilon, windows must not overlap or skip rows; leave stride out of"
-              + " data.yaml.");
+          "With privacy.epsilon, windows must not overlap or skip rows; remove 'stride' from data.yaml.");
     }
     person.ifPresent(
         column -> {
@@ -175,9 +174,9 @@ public final class NamedPeople extends People {
     for (Column column : names) {
       boolean repeats = column.different() > 1 && column.different() < column.filled();
       if (repeats && Role.namesPlaces(column)) {
-        notes.add(
-            "Samples with the same %s do not stay together for tests: it names places. If it names"
-                + " people, write 'together: %1$s' in data.yaml.",
+        notes.addItem(
+            "Training and test data share the places in %s. If such a column identifies people, add"
+                + " 'together: COLUMN' to data.yaml.",
             column.name());
       } else if (repeats) {
         areNamed |= join("Samples with the same " + column.name(), sample -> name(column, sample));
@@ -187,7 +186,7 @@ public final class NamedPeople extends People {
     areMostlyNamed = 2 * Arrays.stream(groups()).distinct().count() <= rows.length;
     notes.addIf(
         areNamed && table.isPresent(),
-        "For another column, write 'together: COLUMN' in data.yaml.");
+        "To group the samples by another column, add 'together: COLUMN' to data.yaml.");
     // Names that change in every other window do not keep the neighbours together.
     int[] groups = groups();
     long changes = IntStream.range(1, rows.length).filter(i -> groups[i] != groups[i - 1]).count();

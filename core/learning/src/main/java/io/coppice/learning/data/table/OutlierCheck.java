@@ -4,10 +4,9 @@ import static io.coppice.learning.Preconditions.format;
 
 import io.coppice.learning.data.Bounds;
 import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntPredicate;
@@ -34,6 +33,8 @@ final class OutlierCheck {
   /** The values on both sides of a jump are this many deviations apart. */
   private static final double APART = 2;
 
+  private static final int MOST_LINES = 2;
+
   private final Table table;
   private final Column column;
   private final Optional<Column> classes;
@@ -57,8 +58,7 @@ final class OutlierCheck {
   static void note(Table table, ClassColumn label) {
     Optional<Column> classes =
         label.column().filter(column -> column.different() <= RareValueSuppression.LEAST_COUNTED);
-    List<String> units = new ArrayList<>();
-    List<String> outliers = new ArrayList<>();
+    Notes notes = table.notes();
     for (Column column : table.columns()) {
       if (column.role() == Role.VALUES
           && column.isNumber()
@@ -68,11 +68,19 @@ final class OutlierCheck {
         OutlierCheck values = new OutlierCheck(table, column, classes);
         values
             .twoUnits()
-            .ifPresentOrElse(units::add, () -> values.outliers().ifPresent(outliers::add));
+            .ifPresentOrElse(
+                where ->
+                    notes.warnItem(
+                        "These columns seem to mix two units; if so, convert them: %s.", where),
+                () ->
+                    values
+                        .outliers()
+                        .ifPresent(
+                            where ->
+                                notes.warnItem(
+                                    "Check these outliers for typing errors: %s.", where)));
       }
     }
-    table.notes().warnAbout("These columns seem to mix two units; if so, convert them: %s.", units);
-    table.notes().warnAbout("Check these outliers for typing errors: %s.", outliers);
   }
 
   private Optional<String> outliers() {
@@ -91,10 +99,10 @@ final class OutlierCheck {
 
   private String lines(int[] some) {
     return Arrays.stream(some)
-            .limit(LEAST - 1)
+            .limit(MOST_LINES)
             .mapToObj(table::line)
             .collect(Collectors.joining(", "))
-        + (some.length < LEAST ? "" : ", ...");
+        + (some.length <= MOST_LINES ? "" : ", ...");
   }
 
   private Optional<String> twoUnits() {

@@ -78,7 +78,7 @@ final class ParquetReader {
       int count = row.size() - before;
       if (count != names.size()) {
         throw new DataFormatException(
-            "%s: %s has %d values, but %d before; if no run needs it, write 'ignore: [%s]' in %s.",
+            "%s: %s has %d values, but earlier rows have %d; if no run needs it, add 'ignore: [%s]' to %s.",
             place, node.name(), count, names.size(), node.name(), TableOptions.FILE);
       }
       if (value instanceof Number number

@@ -12,12 +12,12 @@ import java.util.regex.Pattern;
 enum Role {
   VALUES(""),
   /** The user has named it. */
-  TOGETHER("keeps rows together"),
-  PEOPLE("names people"),
-  THINGS("names things"),
-  ROWS("counts the rows"),
+  TOGETHER("groups rows"),
+  PEOPLE("identifies people"),
+  THINGS("looks like an identifier"),
+  ROWS("numbers the rows"),
   PARTS("marks training and test rows"),
-  DATES("dates or times");
+  DATES("holds dates or times");
 
   /** So many names are people, however many rows each has. */
   static final int MANY = 50;

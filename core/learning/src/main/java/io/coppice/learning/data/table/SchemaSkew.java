@@ -31,7 +31,15 @@ public final class SchemaSkew {
   /** Data have left the knots if this share of them is outside by this share of the range. */
   private static final double BEYOND = 0.1;
 
+  private static final String UNKNOWN =
+      Notes.WARNING + "Many values are categories that the run does not know: ";
+
   private SchemaSkew() {}
+
+  /** Whether a note repeats, without the details, what {@link #unknownWords} says. */
+  public static boolean isSummary(String note) {
+    return note.startsWith(UNKNOWN);
+  }
 
   /**
    * The words of a table that a run does not know, most frequent first. These sentences are for the
@@ -57,7 +65,8 @@ public final class SchemaSkew {
                 .toList();
         notes.addIf(
             !words.isEmpty(),
-            "%s: these words are not in the run, and count as 'other': %s.%s",
+            "%sThe run does not know these categories of %s, so they are treated as 'other': %s.%s",
+            hasManyUnknown(column.get(), known) ? Notes.WARNING : "",
             name,
             DataSpec.listed(words),
             MappingAdvice.forWords(
@@ -71,10 +80,9 @@ public final class SchemaSkew {
     Notes doubts = new Notes();
     for (Feature feature : columns) {
       Column column = table.column(feature.name());
-      doubts.addIf(
-          column.role() == Role.PEOPLE,
-          "The run learns from %s, which names people.",
-          column.name());
+      if (column.role() == Role.PEOPLE) {
+        doubts.warnItem("The run learns from columns that identify people: %s.", column.name());
+      }
       switch (feature) {
         case Feature.Number number -> compare(number, column.numbers(table.allRows()), doubts);
         case Feature.Category category -> compare(category, column, doubts);
@@ -85,7 +93,9 @@ public final class SchemaSkew {
 
   private static void compare(Feature.Number run, double[] numbers, Notes doubts) {
     if (numbers.length == 0) {
-      doubts.add("%s has no numbers here; all of them count as the run's mean.", run.name());
+      doubts.warnItem(
+          "These columns have no numbers here, so the run's mean is used in every row: %s.",
+          run.name());
       return;
     }
     // The run's figures leave out wild values, too.
@@ -98,10 +108,11 @@ public final class SchemaSkew {
     double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
     if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {
-      doubts.add(
-          "%s: the mean is %s here, and %s in the run. Is that another unit, or another decimal"
-              + " mark?",
-          run.name(), Notation.plain(mean, 3), Notation.plain(run.mean(), 3));
+      doubts.warnItem(
+          "These means are far from the run's, so check for another unit or decimal mark: %s.",
+          format(
+              "%s (%s here, %s in the run)",
+              run.name(), Notation.plain(mean, 3), Notation.plain(run.mean(), 3)));
     } else {
       run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, doubts));
     }
@@ -114,24 +125,33 @@ public final class SchemaSkew {
         Arrays.stream(numbers)
             .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
             .count();
-    doubts.addIf(
-        beyond > BEYOND * numbers.length,
-        "%s: %,d of %,d values are well outside the model's range, %s to %s, and count as its ends."
-            + " Only a new model, without --from, gets a new range.",
-        name,
-        beyond,
-        numbers.length,
-        Notation.plain(knots.getFirst()),
-        Notation.plain(knots.getLast()));
+    if (beyond > BEYOND * numbers.length) {
+      doubts.warnItem(
+          "Many values are well outside the model's range, and are clipped to it: %s. Only a new"
+              + " model, trained without --from, gets a new range.",
+          format(
+              "%s (%,d of %,d outside %s to %s)",
+              name,
+              beyond,
+              numbers.length,
+              Notation.plain(knots.getFirst()),
+              Notation.plain(knots.getLast())));
+    }
+  }
+
+  private static boolean hasManyUnknown(Column column, Vocabulary known) {
+    return column.count(Predicate.not(known::contains)) > MANY_UNKNOWN * column.size();
   }
 
   /** Others may read an agent's log, so this shows none of its words. */
   private static void compare(Feature.Category run, Column column, Notes doubts) {
     int unknown = column.count(Predicate.not(new Vocabulary(run.values())::contains));
-    if (unknown > MANY_UNKNOWN * column.size()) {
-      doubts.add(
-          "%s: the run does not know %,d of %,d values. It knows %s.",
-          run.name(), unknown, column.size(), DataSpec.listed(run.values()));
+    if (hasManyUnknown(column, new Vocabulary(run.values()))) {
+      doubts.addItem(
+          UNKNOWN + "%s.",
+          format(
+              "%s (%,d of %,d; it knows %s)",
+              run.name(), unknown, column.size(), DataSpec.listed(run.values())));
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.Numbers;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -228,9 +229,9 @@ public final class Table {
             notes);
     time.ifPresent(
         own ->
-            notes.addIf(
+            notes.warnIf(
                 own.missing() > 0,
-                "%,d of %,d rows have no readable %s. They get that of the row above.",
+                "%,d of %,d rows have no readable %s, so they get the time of the row above.",
                 own.missing(),
                 rows,
                 own.column().name()));
@@ -282,9 +283,7 @@ public final class Table {
     names.forEach(name -> checkHas(first, columns.keySet(), name, file));
     long nameless = header.stream().filter(String::isEmpty).count();
     if (nameless > 0) {
-      notes.add(
-          "%s: Left out: %s without a name.",
-          file, nameless == 1 ? "a column" : nameless + " columns");
+      notes.warnItem("Skipped columns without a name: %s.", nameless + " in " + file);
     }
     parts.add(new Part(file, place, rows));
   }
@@ -437,9 +436,9 @@ public final class Table {
     }
     for (Column column : columns()) {
       if (column.limits() > 0 && column.isNumber()) {
-        notes.add(
-            "%s: %,d of %,d values are below or above a limit. They count as the limit.",
-            column.name(), column.limits(), rows);
+        notes.addItem(
+            "Values such as <2.0 are replaced by their limit: %s.",
+            column.name() + " (" + Numbers.count(column.limits(), "row") + ")");
       }
     }
     IntStream.Builder starts = IntStream.builder();
@@ -453,8 +452,8 @@ public final class Table {
     int[] samples = starts.build().toArray();
     if (samples.length == 0 || columns.isEmpty()) {
       throw new DataFormatException(
-          "%s has %d rows and %d columns; it needs at least %d rows, a column with classes and"
-              + " another one.",
+          "%s has %d rows and %d columns; it needs a label column, a feature, and rows for at least"
+              + " one sample (%d).",
           file(), rows, columns.size(), options.window());
     }
     return TableSamples.of(this, samples);
@@ -489,7 +488,9 @@ public final class Table {
             option,
             name,
             file(),
-            mapping().replaces(name) ? " It needs the title that the file has." : "");
+            mapping().replaces(name)
+                ? " Use the column's name in the file, not the mapped one."
+                : "");
       }
     }
   }

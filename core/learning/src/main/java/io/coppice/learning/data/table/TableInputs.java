@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.Numbers;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Microaggregation;
@@ -52,7 +53,8 @@ record TableInputs(
       Column column = samples.needed(feature, features);
       if (samples.dividing().equals(Optional.of(column))) {
         throw new DataFormatException(
-            "The run learns from %s, so it cannot divide the data.", column.name());
+            "%s is a feature of the run, so it cannot also divide the data among agents.",
+            column.name());
       }
       columns.add(column);
       inputs.add(
@@ -71,7 +73,7 @@ record TableInputs(
   private static int[] inputs(Feature.Category category, Column column, Table table) {
     if (!column.hasWords()) {
       throw new DataFormatException(
-          "%s: %s has too many different words; in the run it is a category of %d.",
+          "%s: %s has too many different values; the run expects %d categories.",
           table.file(), column.name(), category.values().size());
     }
     Vocabulary words = new Vocabulary(category.values());
@@ -97,17 +99,16 @@ record TableInputs(
               .add(Arrays.stream(inputs.get(f).get(i)).map(input -> moves[input]).toArray());
           changed += Arrays.stream(found).filter(input -> moves[input] != input).count();
         }
-        notes.addIf(
-            changed > 0,
-            "%s: too few people may share the word in %,d of its cells. These count as 'other', or as the"
-                + " most frequent word.",
-            category.name(),
-            changed);
+        if (changed > 0) {
+          notes.addItem(
+              "For privacy, categories of too few people are replaced by 'other' or by the most frequent one: %s.",
+              category.name() + " (" + Numbers.count(changed, "cell") + ")");
+        }
       }
     }
     notes.addIf(
         wanted.stream().anyMatch(Feature.Number.class::isInstance),
-        "Numbers are rounded to values that at least five people share.");
+        "For privacy, numbers are rounded to values that at least five people share.");
     return rounded(merged, samples, persons);
   }
 

@@ -114,9 +114,9 @@ record TableLayout(
    */
   static TableLayout of(TextFile file, TableOptions options, Notes notes) throws IOException {
     if (file.isGuessed()) {
-      notes.add(
-          "%s is not UTF-8 and is read as Windows-1252. 'encoding:' in %s changes that.",
-          file.path(), TableOptions.FILE);
+      notes.warnItem(
+          "These files are not UTF-8, so they are read as Windows-1252: %s. To change that, set 'encoding:' in data.yaml.",
+          file.path().toString());
     }
     return new Finder(sample(file, options), options, notes).find();
   }
@@ -215,30 +215,29 @@ record TableLayout(
       List<String> names = isNamed ? names(named) : namesAbove();
       if (isNamed && !repeated.isEmpty()) {
         noRows.addAll(repeated);
-        notes.add(
-            "Left out: lines that repeat the names of the columns (%,d, first %s:%d).",
-            repeated.size(), file, repeated.getFirst());
+        notes.addItem(
+            "Skipped lines that repeat the header: %s.",
+            format("%,d from %s:%d on", repeated.size(), file, repeated.getFirst()));
       }
       int start = isNamed || names.isEmpty() ? named : top - 1;
       int separator = SEPARATOR.matcher(lines.getFirst().cell(0)).matches() ? 1 : 0;
       if (start > separator) {
-        notes.add(
-            "%s: The table starts in line %d; what is above is left out.",
-            file, lines.get(start).number());
+        notes.warnItem(
+            "Skipped the lines above the table, which starts at %s.",
+            file + ":" + lines.get(start).number());
       }
       if (names.isEmpty()) {
         names = IntStream.rangeClosed(1, width).mapToObj(i -> "column " + i).toList();
-        notes.add(
-            "%s:%d looks like data, so the columns are called 'column 1' to 'column %d'. If it has"
-                + " the names, write 'header: true' in %s.",
+        notes.warn(
+            "%s:%d looks like data, so the columns are called 'column 1' to 'column %d'. If that line"
+                + " is the header, add 'header: true' to %s.",
             file, lines.get(top).number(), width, TableOptions.FILE);
       }
       List<String> unique = unique(names);
       for (int c = 0; c < marks.length; c++) {
         if (marks[c].isMixed(notation)) {
-          notes.add(
-              "%s: Only some numbers of %s have a percent sign, and it does not count.",
-              file, unique.get(c));
+          notes.warnItem(
+              "Only some numbers have a percent sign, and it is ignored: %s.", unique.get(c));
         }
       }
       Optional<Long> classLine =
@@ -291,7 +290,7 @@ record TableLayout(
           && source.notation().isEmpty()
           && line.cells().stream().anyMatch(cell -> cell.indexOf('\n') >= 0)) {
         throw new DataFormatException(
-            "%s:%d: a quotation mark is not closed, so the text goes on in the next lines.",
+            "%s:%d: a quotation mark is not closed, so the cell continues on the next lines.",
             file, line.number());
       }
     }
@@ -302,9 +301,10 @@ record TableLayout(
               "%s:%d has %d cells, but there are %d columns.",
               file, first.number(), first.width(), width);
       if (noRows.size() > MOST_TOO_WIDE * rows) {
-        throw new DataFormatException("%s Put cells with a separator in quotes.", problem);
+        throw new DataFormatException(
+            "%s Put quotes around cells that contain the separator.", problem);
       }
-      notes.add("Left out: %,d of %,d rows. %s", noRows.size(), rows, problem);
+      notes.warn("Skipped %,d of %,d rows. %s", noRows.size(), rows, problem);
     }
 
     /**
@@ -372,7 +372,9 @@ record TableLayout(
         return true;
       }
       noRows.add(line.number());
-      notes.add("Left out: %s:%d, which has units or further names.", file, line.number());
+      notes.warnItem(
+          "Skipped a line below the header that seems to hold units or further names: %s.",
+          file + ":" + line.number());
       return false;
     }
 
@@ -442,8 +444,8 @@ record TableLayout(
           free = name + " (" + i + ")";
         }
         if (!free.equals(name)) {
-          notes.add(
-              "%s has several columns '%s'; another one is called '%s' here.", file, name, free);
+          notes.warnItem(
+              "Some columns have the same name as another one, and were renamed: %s.", free);
         }
         unique.add(free);
       }

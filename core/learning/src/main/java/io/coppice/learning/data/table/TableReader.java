@@ -1,5 +1,7 @@
 package io.coppice.learning.data.table;
 
+import static io.coppice.learning.Preconditions.format;
+
 import de.siegmar.fastcsv.reader.CsvParseException;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notes;
@@ -49,17 +51,18 @@ public final class TableReader {
         read(file, fields, options, table);
       }
     }
-    List<String> unread =
-        files.stream()
-            .flatMap(file -> FOLDER_KEY.matcher(options.relative(file).toString()).results())
-            .map(folder -> folder.group(1))
-            .distinct()
-            .filter(key -> !key.matches(USUAL_KEYS) && table.any(key).isEmpty())
-            .toList();
-    table
-        .notes()
-        .warnAbout(
-            "Folder names are not read as columns, and the files themselves lack %s.", unread);
+    files.stream()
+        .flatMap(file -> FOLDER_KEY.matcher(options.relative(file).toString()).results())
+        .map(folder -> folder.group(1))
+        .distinct()
+        .filter(key -> !key.matches(USUAL_KEYS) && table.any(key).isEmpty())
+        .forEach(
+            key ->
+                table
+                    .notes()
+                    .warnItem(
+                        "Folder names are not read as columns, and the files themselves lack %s.",
+                        key));
     return table;
   }
 
@@ -79,10 +82,13 @@ public final class TableReader {
     }
     byFile.removeIf(Set::isEmpty);
     List<String> all = byFile.stream().flatMap(Set::stream).distinct().toList();
-    List<String> partial =
-        all.stream().filter(name -> !byFile.stream().allMatch(own -> own.contains(name))).toList();
-    notes.warnAbout(
-        "Some files lack these columns, so their values are treated as missing: %s.", partial);
+    all.stream()
+        .filter(name -> !byFile.stream().allMatch(own -> own.contains(name)))
+        .forEach(
+            name ->
+                notes.warnItem(
+                    "Some files lack these columns, so their values are treated as missing: %s.",
+                    name));
     return all;
   }
 
@@ -101,7 +107,9 @@ public final class TableReader {
       if (!empty.isEmpty()) {
         table
             .notes()
-            .add("Left out: empty rows (%,d, first %s:%d).", empty.size(), file, empty.getFirst());
+            .addItem(
+                "Skipped empty rows: %s.",
+                format("%,d from %s:%d on", empty.size(), file, empty.getFirst()));
       }
 
     } catch (CsvParseException e) {

@@ -53,6 +53,8 @@ final class TableReview {
   /** A class is rare below this part of its share among equal classes. */
   private static final double RARE = 0.2;
 
+  private static final String KEEP = "If one is a feature, add 'keep: [COLUMN]' to data.yaml.";
+
   private final TableSamples samples;
   private final Dataset labelled;
   private final Labels labels;
@@ -70,13 +72,6 @@ final class TableReview {
   private final List<Feature> features = new ArrayList<>();
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
-  private final List<String> wild = new ArrayList<>();
-  private final List<String> merged = new ArrayList<>();
-  private final List<String> missingNumbers = new ArrayList<>();
-  private final List<String> missingCategories = new ArrayList<>();
-  private final List<String> notNumbers = new ArrayList<>();
-  private final List<String> survival = new ArrayList<>();
-  private final SortedMap<Float, List<String>> codes = new TreeMap<>();
 
   TableReview(TableSamples samples, Dataset labelled, People people, Notes notes) {
     this.people = people;
@@ -96,6 +91,8 @@ final class TableReview {
 
   /** The label and the columns, still without classes. */
   DataSpec propose() {
+    notes.addIf(!samples.classes().remark().isEmpty(), "%s", samples.classes().remark());
+    samples.classes().noteGuess(samples.table().options(), labels, notes);
 
     for (String name : samples.features()) {
       Column column = samples.table().find(name).orElseThrow();
@@ -103,9 +100,14 @@ final class TableReview {
     }
     if (features.isEmpty()) {
       throw new DataFormatException(
-          samples.table().file() + " has no column to learn from. " + leftOut());
+          "%s has no column to learn from: %s. %s",
+          samples.table().file(), DataSpec.listed(reasons), KEEP);
     }
-    tell();
+    int[] ids = labels.ids();
+    long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
+    notes.warnIf(
+        none > 0, "Skipped %,d of %,d rows, because they have no label.", none, ids.length);
+    LabelLeaks.in(labelled, features.stream().map(Feature::name).toList()).forEach(notes::add);
     if (labels.target().isEmpty()) {
       reviewClasses(labels.names());
     }
@@ -129,11 +131,11 @@ final class TableReview {
     int filled = column.filled();
     if (filled == 0
         || (different == 1 && column.missing() < LEAST_ROWS)) { // else a cross, or nothing
-      return Optional.of(filled == 0 ? "empty" : "one value only");
+      return Optional.of(filled == 0 ? "empty" : "constant");
     }
     if (column.role() != Role.VALUES) {
       boolean isUnique = column.role().isName() && different == filled && column.hasWords();
-      return Optional.of(isUnique ? "differs in every row" : column.role().reason);
+      return Optional.of(isUnique ? "unique in every row" : column.role().reason);
     }
 
     if (column.isNumber() && different > 1) {
@@ -147,12 +149,12 @@ final class TableReview {
     long numbers = column.range().getCount();
     List<String> words = frequent(column);
     if (isCategory(column, words)) {
-      return words.isEmpty() ? Optional.of("fewer than 5 people have each word") : Optional.empty();
+      return words.isEmpty() ? Optional.of("no category has five people") : Optional.empty();
     }
     return Optional.of(
         LEAST_ROWS * numbers > filled
-            ? format("%,d of %,d values are no numbers", filled - numbers, filled)
-            : format("%,d different words in %,d rows", different, filled));
+            ? format("%,d of %,d values are not numbers", filled - numbers, filled)
+            : format("%,d different texts in %,d rows", different, filled));
   }
 
   /**
@@ -201,6 +203,13 @@ final class TableReview {
   private void ignore(Column column, String reason) {
     ignored.add(column.name());
     reasons.add(column.name() + " (" + reason + ")");
+    if (column.different() <= 1 || column.role() == Role.TOGETHER) { // nothing is lost
+      notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
+    } else if (column.role() == Role.VALUES) {
+      notes.warnItem("These columns cannot be used for training: %s.", reasons.getLast());
+    } else {
+      notes.warnItem("These columns are not used for training: %s. " + KEEP, reasons.getLast());
+    }
   }
 
   private void use(Column column) {
@@ -210,21 +219,34 @@ final class TableReview {
     features.add(isNumber ? number(column) : new Feature.Category(column.name(), words));
     int rare = isNumber ? 0 : column.count(Predicate.not(new Vocabulary(words)::contains));
     if (rare > 0) {
-      merged.add(format("%s (%s)", column.name(), count(rare, "row")));
+      notes.addItem(
+          "Categories with fewer than five rows or people were merged into 'other': %s.",
+          format("%s (%s)", column.name(), count(rare, "row")));
     }
     long missing = isNumber ? column.size() - numbers : column.missing();
     if (missing > 0) {
-      (isNumber ? missingNumbers : missingCategories)
-          .add(format("%s (%s)", column.name(), count(missing, "row")));
+      notes.addItem(
+          isNumber
+              ? "Missing values are replaced by the column's mean: %s."
+              : "Missing values are treated as the category 'other': %s.",
+          format("%s (%s)", column.name(), count(missing, "row")));
     }
     if (isNumber && column.count(word -> !MissingValues.isNoNumber(word)) > numbers) {
-      notNumbers.add(column.name());
+      notes.warnItem(
+          "Cells that are not numbers are treated as missing in these columns: %s.", column.name());
     }
     for (float code : isNumber ? column.missingValueCodes() : Set.<Float>of()) {
-      codes.computeIfAbsent(code, _ -> new ArrayList<>()).add(column.name());
+      notes.warnItem(
+          format(
+              "%s looks like a code for a missing value in %%s. If it is, add 'gaps: [%1$s]' to data.yaml.",
+              Notation.text(code)),
+          column.name());
     }
     if (isSurvivalOutcome(column)) {
-      survival.add(column.name());
+      notes.warnItem(
+          "%s seems to be part of a survival outcome, so scores may be too good. If it is unknown"
+              + " when you predict, add 'ignore: [%1$s]' to data.yaml.",
+          column.name());
     }
   }
 
@@ -251,7 +273,9 @@ final class TableReview {
     double[] usual = usual(column);
     int far = column.numbers(rows).length - usual.length;
     if (far > 0) {
-      wild.add(column.name() + " (" + far + ")");
+      notes.addItem(
+          "Means and standard deviations exclude the outliers of a few people: %s.",
+          column.name() + " (" + far + ")");
     }
     Moments rounded = Moments.of(usual);
     return new Feature.Number(
@@ -275,43 +299,15 @@ final class TableReview {
     return PiecewiseLinearEncoding.of(counts, missing, samples.features().size());
   }
 
-  /** One line for each cause, however many columns have it. */
-  private void tell() {
-    notes.addIf(!samples.classes().remark().isEmpty(), samples.classes().remark());
-    samples.classes().noteGuess(samples.table().options(), labels, notes);
-    boolean losesData =
-        ignored.stream()
-            .map(samples.table()::column)
-            .anyMatch(column -> column.different() > 1 && column.role() != Role.TOGETHER);
-    notes.addIf(!reasons.isEmpty(), "%s%s", losesData ? Notes.WARNING : "", leftOut());
-    int[] ids = labels.ids();
-    long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
-    notes.warnIf(
-        none > 0, "Skipped %,d of %,d rows, because they have no label.", none, ids.length);
-    notes.addAbout("Missing values are replaced by the column's mean: %s.", missingNumbers);
-    notes.addAbout("Missing values are treated as the category 'other': %s.", missingCategories);
-    notes.addAbout(
-        "Categories with fewer than five rows or people were merged into 'other': %s.", merged);
-    notes.addAbout("Means and standard deviations exclude the outliers of a few people: %s.", wild);
-    notes.warnAbout("Cells that are not numbers are treated as missing in %s.", notNumbers);
-    codes.forEach(
-        (code, columns) ->
-            notes.warn(
-                "%s looks like a code for a missing value in %s. If it is, add 'gaps: [%1$s]' to %s.",
-                Notation.text(code), DataSpec.listed(columns), TableOptions.FILE));
-    notes.warnAbout(
-        "%s seems to be part of a survival outcome, so scores may be too good. If it is unknown"
-            + " when you predict, add 'ignore: [%1$s]' to data.yaml.",
-        survival);
-    LabelLeaks.in(labelled, features.stream().map(Feature::name).toList()).forEach(notes::add);
-  }
-
   private void reviewClasses(List<String> classes) {
     Map<String, String> seen = new HashMap<>();
     for (String name : classes) {
       String other = seen.put(name.toLowerCase(Locale.ROOT), name);
-      notes.addIf(
-          other != null, "The classes '%s' and '%s' differ only in capital letters.", other, name);
+      notes.warnIf(
+          other != null,
+          "The classes '%s' and '%s' differ only in upper and lower case.",
+          other,
+          name);
     }
     Map<String, Long> counts = labels.counts(Arrays.stream(chosen));
     String rarest =
@@ -320,16 +316,9 @@ final class TableReview {
             .orElse("");
     long count = counts.getOrDefault(rarest, 0L);
     if (count * classes.size() < RARE * chosen.length) {
-      notes.add(
-          "Only %,d of %,d rows %s of class %s. Accuracy says little here; look at the recall.",
+      notes.warn(
+          "Only %,d of %,d rows %s of class %s, so accuracy will be misleading; look at the recall.",
           count, chosen.length, count == 1 ? "is" : "are", rarest);
     }
-  }
-
-  private String leftOut() {
-    boolean isGuessed =
-        ignored.stream().anyMatch(name -> samples.table().column(name).role() != Role.VALUES);
-    String advice = isGuessed ? " If one is a feature, write 'keep: [COLUMN]' in data.yaml." : "";
-    return "Left out: " + DataSpec.listed(reasons) + "." + advice;
   }
 }

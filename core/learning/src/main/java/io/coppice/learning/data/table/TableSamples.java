@@ -91,7 +91,7 @@ public record TableSamples(
             .orElseThrow(
                 () ->
                     new DataFormatException(
-                        "%s has no column %s for the classes; name yours with 'label: COLUMN' in %s.",
+                        "%s has no label column %s; name yours with 'label: COLUMN' in %s.",
                         table.file(), spec.label().orElse("label"), TableOptions.FILE));
     List<Column> read = new ArrayList<>();
     spec.columns().forEach(feature -> table.find(feature.name()).ifPresent(read::add));
@@ -103,7 +103,8 @@ public record TableSamples(
       if ((column.role() == Role.PEOPLE && column.isMostlyFilled(rows))
           || column.role() == Role.TOGETHER) {
         throw new DataFormatException(
-            "%s: %s names people, so no private run may read it. If it does not, write 'keep: [%2$s]' in %s.",
+            "%s: %s identifies people, so no private run may read it. If it does not, add 'keep:"
+                + " [%2$s]' to %s.",
             table.file(), column.name(), TableOptions.FILE);
       }
       if (!seen.add(column)) { // two readings could differ in a single row

@@ -39,8 +39,8 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
         if (time.missing <= (1 - NEARLY_ALL) * column.size()) {
           found.add(time);
         } else {
-          notes.add(
-              "%s: these times cannot be read, so they order nothing. Write them like 2026-03-01 14:30.",
+          notes.warnItem(
+              "The times in %s cannot be read, so they do not order the rows. Write them like 2026-03-01 14:30.",
               column.name());
         }
       }

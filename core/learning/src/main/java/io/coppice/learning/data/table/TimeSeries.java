@@ -53,9 +53,9 @@ final class TimeSeries {
             });
     table
         .notes()
-        .addIf(
+        .warnIf(
             tooShort(series) > 0,
-            "Left out: %,d of %,d series, because they are shorter than a window.",
+            "Skipped %,d of %,d time series, because they are shorter than a window.",
             tooShort(series),
             series.size());
     return series;
@@ -127,7 +127,7 @@ final class TimeSeries {
             format(
                 parts.size() == 1
                     ? "%s: The rows are sorted by %s before windows are cut."
-                    : "%s: %s goes back in places. A new series begins there.",
+                    : "%s: %s jumps back in places, so a new time series begins at each.",
                 table.file(rows.getFirst()),
                 time.column().name()));
       }
@@ -136,10 +136,10 @@ final class TimeSeries {
     told.forEach(table.notes()::add);
     table
         .notes()
-        .addIf(
+        .warnIf(
             repeatTimes(time, series),
-            "Rows with the same %s keep their order. If they are of different machines, write"
-                + " 'together: COLUMN' in data.yaml.",
+            "Some rows have the same %s, and keep their order. If they come from different machines,"
+                + " add 'together: COLUMN' to data.yaml.",
             time.column().name());
   }
 

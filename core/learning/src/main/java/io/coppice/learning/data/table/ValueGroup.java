@@ -101,15 +101,16 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
             .filter(c -> readable(data, c).isEmpty())
             .map(Feature::name)
             .collect(Collectors.partitioningBy(name -> samples.table().find(name).isPresent()));
-    notes.addIf(
+    notes.warnIf(
         !byPresence.get(false).isEmpty(),
         "You lack these columns, so training leaves them out for all partners: %s.%s",
         DataSpec.listed(byPresence.get(false)),
         MappingAdvice.forColumns(samples, wanted.columns()));
     List<String> unread = byPresence.get(true);
-    notes.addIf(
+    notes.warnIf(
         !unread.isEmpty(),
-        "Not read here, so counted as missing: %s. If one is a feature, write 'keep: [COLUMN]' in %s.",
+        "These columns are not used here, so the statistics count them as missing: %s. If one is"
+            + " a feature, add 'keep: [COLUMN]' to %s.",
         DataSpec.listed(unread),
         TableOptions.FILE);
     return notes.list();

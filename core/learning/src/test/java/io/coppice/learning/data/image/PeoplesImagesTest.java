@@ -39,10 +39,10 @@ class PeoplesImagesTest {
       textBlock =
           """
           case               | samples | shape       | classes         | told
-          phone-photos       | 5       | 3 x 18 x 24 | box, disc       | Left out: 1 of 6 images. disc/5.jpg ends too early.
+          phone-photos       | 5       | 3 x 18 x 24 | box, disc       | Warning: Skipped 1 of 6 images. disc/5.jpg is truncated.
           turned-photos      | 4       | 1 x 16 x 16 | down, up        |
           several-formats    | 6       | 3 x 16 x 16 | box, disc, ring |
-          nested-twice       | 6       | 3 x 16 x 16 | box, disc       | Left out: unsorted, neither for training nor for tests.
+          nested-twice       | 6       | 3 x 16 x 16 | box, disc       | Warning: Skipped unsorted, which is named neither train nor test.
           hub-repository     | 60      | 3 x 8 x 8   | cat, dog        |
           zstd               | 80      | 3 x 1 x 1   | 0, 1            |
           list-column        | 80      | 8 x 1 x 1   | 0, 1            |
@@ -83,23 +83,23 @@ class PeoplesImagesTest {
       textBlock =
           """
           files                                                              | classes           | told
-          my/cat/1.png, my/dog/1.png, my/.DS_Store, __MACOSX/my/cat/._1.png  | cat, dog          | Left out: 2 files without an image (__MACOSX, .DS_Store).
-          cat/1.JPG, dog/1.JPG, dog/Thumbs.db                                | cat, dog          | Left out: 1 file without an image (Thumbs.db).
+          my/cat/1.png, my/dog/1.png, my/.DS_Store, __MACOSX/my/cat/._1.png  | cat, dog          | Skipped 2 non-image files (__MACOSX, .DS_Store).
+          cat/1.JPG, dog/1.JPG, dog/Thumbs.db                                | cat, dog          | Skipped 1 non-image file (Thumbs.db).
           car/1.png, train/1.png, plane/1.png                                | car, plane, train |
-          cat/1.png, dog/1.png, bird/                                        | cat, dog          | Left out: 1 folder without further images (bird).
-          cat/1.png, dog/1.png, dog/again>..                                 | cat, dog          | Left out: 1 folder without further images (again).
-          cat/1.png, dog/1.png, dog/2.png>/dev/zero                          | cat, dog          | Left out: 1 file without an image (2.png).
-          cat/1.png, dog/1.png, bird/1.heic                                  | cat, dog          | Left out: 1 of 3 images. bird/1.heic has the format HEIF; save it as JPEG or PNG. No image is left of bird.
-          cat/1.png, dog/1.png, dog/page.jpg                                 | cat, dog          | Left out: 1 of 3 images. dog/page.jpg is no image.
-          cat/1.png, dog/1.png, logo.png                                     | cat, dog          | Left out: 1 image beside the folders of the classes (logo.png).
+          cat/1.png, dog/1.png, bird/                                        | cat, dog          | Warning: Skipped 1 folder without further images (bird).
+          cat/1.png, dog/1.png, dog/again>..                                 | cat, dog          | Warning: Skipped 1 folder without further images (again).
+          cat/1.png, dog/1.png, dog/2.png>/dev/zero                          | cat, dog          | Warning: Skipped 1 non-image file (2.png).
+          cat/1.png, dog/1.png, bird/1.heic                                  | cat, dog          | Warning: Skipped 1 of 3 images. bird/1.heic has the format HEIF; save it as JPEG or PNG. No image is left of bird.
+          cat/1.png, dog/1.png, dog/page.jpg                                 | cat, dog          | Warning: Skipped 1 of 3 images. dog/page.jpg is not an image.
+          cat/1.png, dog/1.png, logo.png                                     | cat, dog          | Warning: Skipped 1 image outside the class folders (logo.png).
           training set/cat/1.png, training set/dog/1.png, test set/cat/1.png | cat, dog          |
           cat/siamese/1.png, cat/persian/1.png, dog/pug/1.png, dog/2.png     | cat, dog          |
           cat/images/1.png, dog/images/1.png                                 | cat, dog          |
-          cat/1.JPG, cat/1_mask_2.png, cat/seg-1.png, with_mask/1_mask.png   | cat, with_mask    | Left out: 2 masks (1_mask_2.png, seg-1.png).
-          a/images/1.png, a/masks/1.png, b/images/2.png, b/masks/2.png       | a, b              | Left out: 2 masks (1.png, 2.png).
+          cat/1.JPG, cat/1_mask_2.png, cat/seg-1.png, with_mask/1_mask.png   | cat, with_mask    | Warning: Skipped 2 masks (1_mask_2.png, seg-1.png).
+          a/images/1.png, a/masks/1.png, b/images/2.png, b/masks/2.png       | a, b              | Warning: Skipped 2 masks (1.png, 2.png).
           ill/1.png                                                          | ill               |
-          images_1/1.png, images_2/2.png, names.csv                          | cat, dog          | Left out: 1 of 3 rows, because there are no images 3.png.
-          images/1.png, images/2.png, names.csv                              | cat, dog          | Left out: 1 of 3 rows, because there are no images 3.png.
+          images_1/1.png, images_2/2.png, names.csv                          | cat, dog          | Warning: Skipped 1 of 3 rows, because their images were not found: 3.png.
+          images/1.png, images/2.png, names.csv                              | cat, dog          | Warning: Skipped 1 of 3 rows, because their images were not found: 3.png.
           """)
   void areFoundWhereverPeoplePutThem(
       String files, String classes, String told, @TempDir Path directory) throws IOException {
@@ -124,7 +124,7 @@ class PeoplesImagesTest {
     Datasets.Parts parts = Datasets.parts(directory, Optional.empty());
     assertThat(parts.test().size()).isEqualTo(6);
     assertThat(parts.train().spec().target()).isPresent();
-    assertThat(parts.notes()).containsExactly("Left out: weights.");
+    assertThat(parts.notes()).containsExactly("Warning: Skipped these arrays: weights.");
   }
 
   /** 30 different numbers, or twice as many. */
@@ -175,7 +175,7 @@ class PeoplesImagesTest {
     write("1.png", directory.resolve("masks/1.png"));
     assertThatThrownBy(() -> Datasets.open(directory, Split.TRAIN))
         .isInstanceOf(DataFormatException.class)
-        .hasMessageStartingWith(directory + " has images and masks, so each pixel has a class;");
+        .hasMessageStartingWith(directory + " has images with segmentation masks,");
   }
 
   private static void write(String name, Path path) throws IOException {

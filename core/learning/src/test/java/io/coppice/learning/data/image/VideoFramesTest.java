@@ -71,6 +71,6 @@ class VideoFramesTest {
     write("train/%d/yard%d_frame1%d", 10, 200);
     write("test/%d/yard%d_frame2%d", 2, 100);
     assertThat(Datasets.parts(directory, Optional.empty()).notes())
-        .anyMatch(note -> note.startsWith("8 of 8 test images are frames"));
+        .anyMatch(note -> note.startsWith("Warning: 8 of 8 test images are frames"));
   }
 }

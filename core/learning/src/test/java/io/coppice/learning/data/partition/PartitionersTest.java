@@ -119,11 +119,12 @@ class PartitionersTest {
             List.of("x", "y"),
             List.of(new Feature.Number("site", 0, 1, OptionalDouble.empty())));
     assertThatThrownBy(() -> prepared.fit(run))
-        .hasMessage("The run learns from site, so it cannot divide the data.");
+        .hasMessage(
+            "site is a feature of the run, so it cannot also divide the data among agents.");
     assertThatThrownBy(() -> Partitioners.parse("by:clinic").prepare(data))
         .hasMessage(file + " has no column clinic; it has site, size, label.");
     assertThatThrownBy(() -> bySite.split(data(3, 1), 1, 1))
-        .hasMessage("There is no column Site: these data are no table.");
+        .hasMessage("There is no column Site, because these data are not a table.");
   }
 
   /** As FEMNIST has the writer of each image. */

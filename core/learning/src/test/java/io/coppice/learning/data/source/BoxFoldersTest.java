@@ -142,10 +142,10 @@ class BoxFoldersTest {
             "1 box mostly outside the photo (labels/1.txt:5)",
             "thinner than 2 (labels/1.txt:6)",
             "whose class has no name (labels/1.txt:7)",
-            "partly outside it (labels/1.txt:8)",
+            "partly outside the photo (labels/1.txt:8)",
             "twice (labels/1.txt:9)",
-            "without a label file (images/empty.png)",
-            "images/cut.png is no image",
+            "without a label file as background (images/empty.png)",
+            "images/cut.png is not an image",
             "(labels/gone.txt)");
   }
 

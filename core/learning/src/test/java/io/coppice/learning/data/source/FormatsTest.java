@@ -157,7 +157,7 @@ class FormatsTest {
       textBlock =
           """
           numpy/objects.npz       | numpy/objects.npz: x has pickled Python objects; save an array of numbers or texts.
-          numpy/nan.npz           | numpy/nan.npz: x: Sample 2 has a value that is no number: NaN. np.nan_to_num replaces it.
+          numpy/nan.npz           | numpy/nan.npz: x: Sample 2 has a value that is not a finite number: NaN. np.nan_to_num replaces it.
           numpy/files/x.npy       | numpy/files/x.npy is a single array; name the directory with x.npy and y.npy.
           numpy                   | numpy has several archives, such as numpy/big-endian.npz; name one.
           parquet/hub/none        | There is no file or directory parquet/hub/none.

@@ -51,7 +51,7 @@ class ImageTableTest {
     assertThat(parts.train().people()).isEqualTo(10);
     assertThat(parts.train().cell(0, "site")).isEqualTo("north");
     assertThat(parts.test().cell(19, "patient")).isEqualTo("test14");
-    assertThat(parts.notes()).noneMatch(note -> note.startsWith("Left out"));
+    assertThat(parts.notes()).noneMatch(note -> note.contains("Skipped"));
   }
 
   @Test
@@ -60,7 +60,7 @@ class ImageTableTest {
     Files.writeString(directory.resolve("broken.xlsx"), "PK");
 
     assertThat(String.join(" ", read().notes()))
-        .contains("No table names all 20 images", "without an image (broken.xlsx)");
+        .contains("No table lists all 20 images", "non-image file (broken.xlsx)");
   }
 
   @Test

@@ -128,7 +128,7 @@ class LabelLeaksTest {
                     i % 2);
     assertThat(table("score,subtype,bmi_group,a,b,label", 400, row).proposal().notes())
         .filteredOn(note -> note.startsWith("Warning: "))
-        .satisfiesExactly(
+        .satisfiesExactlyInAnyOrder(
             note -> assertThat(note).contains("in bmi_group.", "'gaps: [-2147483648]'"),
             note -> assertThat(note).contains("in score, subtype.", "'gaps: [-9999]'"),
             note -> assertThat(note).contains("'ignore: [a, b]'"));

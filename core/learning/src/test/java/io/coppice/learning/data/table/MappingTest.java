@@ -171,13 +171,13 @@ class MappingTest {
           columns: {age: x, crp: X}                   | the same name, X.
           columns: {age: x, age: y}                   | data.yaml:1: 'columns' maps age twice
           columns: [age]                              | write it like 'columns: {gender: sex}'
-          columns: {patient: code}                    | cannot map patient, because it names people
-          together: age;columns: {age: years}         | cannot map age, because it keeps rows together
-          words: {patient: {P001: f}}                 | cannot map patient, because it names people
+          columns: {patient: code}                    | cannot map patient, because it identifies people
+          together: age;columns: {age: years}         | cannot map age, because it groups rows
+          words: {patient: {P001: f}}                 | cannot map patient, because it identifies people
           ignore: [crp];columns: {CRP: level}         | 'columns' names CRP, which 'ignore' hides
           ignore: [sex];words: {sex: {f: w}}          | 'words' names sex, which 'ignore' hides
           ignore: [crp];ignore: [age]                 | data.yaml:2: 'ignore' occurs twice
-          ignore: [years];columns: {age: years}       | It needs the title that the file has.
+          ignore: [years];columns: {age: years}       | Use the column's name in the file, not the mapped one.
           words: {f: w}                               | words has a wrong value
           words: {job: {a: b}}                        | 'words' names a column job, which
           words: {label: {ill: a}};classes: {ill: b}  | both map label

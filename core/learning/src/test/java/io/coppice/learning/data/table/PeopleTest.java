@@ -140,7 +140,7 @@ class PeopleTest {
         240,
         i -> "S%d,%d,P%d,%s,%d".formatted(i / 6 % 3, i / 2, i / 6, i / 6.0, i % 2));
     Datasets.Parts parts = Datasets.parts(directory, Optional.empty());
-    assertThat(parts.notes().toString()).contains("same site do not stay together");
+    assertThat(parts.notes().toString()).contains("share the places in site");
     assertThat(parts.train().spec().ignored()).containsExactly("site", "visit_id", "patient");
     assertStayTogether(parts);
   }
@@ -150,7 +150,7 @@ class PeopleTest {
     write("train.csv", "patient,x,label", 60, i -> "P" + i / 2 + "," + i + ".5," + i % 2);
     write("test.csv", "patient,x,label", 10, i -> "P" + (i + 27) + "," + i + ".7," + i % 2);
     assertThat(Datasets.parts(directory, Optional.empty()).notes().toString())
-        .contains("3 of 10 test samples, or their patient, are in the training data");
+        .contains("3 of 10 test samples, or their patient, also occur in the training data");
   }
 
   @Test

@@ -43,21 +43,21 @@ class PeoplesTablesTest {
           """
           case                       | label    | classes            | columns                       | told
           small-table                |          | 0, 1, 2            | length, width, height, weight |
-          header-with-trailing-comma | finding  | B, M               | radius, texture, area, edge   | Left out: id (differs in every row).
+          header-with-trailing-comma | finding  | B, M               | radius, texture, area, edge   | not used for training: id (unique in every row).
           no-header                  | column 5 | autumn, spring     | column 1, column 2, column 3, column 4 | petals.csv:1 looks like data, so the columns are called 'column 1' to 'column 5'.
           separator-line             |          | leak, ok           | flow, pressure, temperature   | predicted from just flow (in 95 of 96 rows).
           separator-in-quotes        |          | dry, wet           | pressure, hPa, humidity, %    | add 'ignore: ["humidity, %"]' to data.yaml
-          windows-1252               |          | auffällig, normal  | druck, temperatur             | site-a.csv is not UTF-8 and is read as Windows-1252.
-          thousands                  |          | 0, 1               | income, age                   | Others with few values: age.
-          codes-like-numbers         |          | 0, 1               | length, width, part [10D, 11F, 12E5] | Others with few values: part.
+          windows-1252               |          | auffällig, normal  | druck, temperatur             | site-a.csv. To change that, set
+          thousands                  |          | 0, 1               | income, age                   | Other columns with few values: age.
+          codes-like-numbers         |          | 0, 1               | length, width, part [10D, 11F, 12E5] | Other columns with few values: part.
           code-for-missing           |          | 0, 1               | wind, rain, sun               | -9999 looks like a code for a missing value in rain.
           gaps-and-categories        |          | ill, well          | age, work [field, home, office], sex [f, m], pressure | Missing values are replaced by the column's mean: pressure (15 rows).
-          row-number                 |          | no, yes            | a, b, c                       | Left out: Unnamed: 0 (counts the rows).
-          class-is-a-feature         |          | first, second, third | survived, fare, age         | 'class' is the label, because of its name. Others with few values: survived. Choose with --label survived
+          row-number                 |          | no, yes            | a, b, c                       | not used for training: Unnamed: 0 (numbers the rows).
+          class-is-a-feature         |          | first, second, third | survived, fare, age         | The label is 'class', because of its name. Other columns with few values: survived. To predict another one, add --label survived
           class-is-a-feature         | survived | 0, 1               | fare, age, class [first, second, third] | predicted from just fare (in 118 of 120 rows).
-          test-without-labels        |          | 0, 1               | width, height, weight         | test.csv has no usable labels, so it is left out. A fifth of the other data is kept
-          test-without-labels        |          | 0, 1               | width, height, weight         | Left out: sample_submission.csv
-          rare-class                 |          | 0, 1               | a, b                          | of class 1. Accuracy says little here; look at the recall.
+          test-without-labels        |          | 0, 1               | width, height, weight         | test.csv has no usable labels, so it is skipped, and a fifth of the other data is held out
+          test-without-labels        |          | 0, 1               | width, height, weight         | Warning: Skipped sample_submission.csv
+          rare-class                 |          | 0, 1               | a, b                          | of class 1, so accuracy will be misleading; look at the recall.
           """,
       useHeadersInDisplayName = true)
   void readsOrSaysWhatIsLeftOut(
@@ -104,23 +104,23 @@ class PeoplesTablesTest {
           with names of money     ~ UTF-8        ~ price;size;label/CHF 1'234.50;5 USD;a         ~ 1234.5, 5   ~
           Indian                  ~ UTF-8        ~ price,size,label/"12,34,567",0.5,a            ~ 1234567, 0.5 ~
           units                   ~ UTF-8        ~ price,size,label/$5.5,-12 %,a                 ~ 5.5, -12    ~
-          some per cent           ~ UTF-8        ~ rate,size,label/0.5,1,a/50%,1,a/0.5,1,a/50%,1,a/0.5,1,a/0.6,1,a  ~ 0.5, 1 ~ Only some numbers of rate have a percent sign
-          limits                  ~ UTF-8        ~ crp;size;label/< 0,5 mg;1;a/2,5 mg;1;a        ~ 0.5, 1      ~ crp: 1 of 31 values are below or above a limit.
+          some per cent           ~ UTF-8        ~ rate,size,label/0.5,1,a/50%,1,a/0.5,1,a/50%,1,a/0.5,1,a/0.6,1,a  ~ 0.5, 1 ~ percent sign, and it is ignored: rate
+          limits                  ~ UTF-8        ~ crp;size;label/< 0,5 mg;1;a/2,5 mg;1;a        ~ 0.5, 1      ~ replaced by their limit: crp (1 row).
           other units             ~ UTF-8        ~ height;size;label/1,85 m;-3 °C;a              ~ 1.85, -3    ~
           proof for thousands     ~ UTF-8        ~ price;size;label/950;1;a/1.850;2;a            ~ 950, 1      ~
           proof for decimals      ~ UTF-8        ~ price;size;label/1.850;1;a/1850;2;a           ~ 1.85, 1     ~
           blanks                  ~ UTF-8        ~   price   size label/    1.5    0.5  a        ~ 1.5, 0.5    ~
           bars                    ~ UTF-8        ~ price|size|label/1.5|0.5|a                    ~ 1.5, 0.5    ~
-          title above             ~ UTF-8        ~ My table/price,size,label/1.5,0.5,a           ~ 1.5, 0.5    ~ The table starts in line 2; what is above is left out.
+          title above             ~ UTF-8        ~ My table/price,size,label/1.5,0.5,a           ~ 1.5, 0.5    ~ a.csv:2.
           names in a comment      ~ UTF-8        ~ # price,size,label/1.5,0.5,a                 ~ 1.5, 0.5    ~
-          units below the names   ~ UTF-8        ~ price,size,label/EUR,cm,/1.5,0.5,a            ~ 1.5, 0.5    ~ a.csv:2, which has units or further names.
-          two lines of names      ~ UTF-8        ~ all,all,result/price,size,label/1.5,0.5,a     ~ 1.5, 0.5    ~ The table starts in line 2; what is above is left out.
-          joined files            ~ UTF-8        ~ price,size,label/1.5,0.5,a/price,size,label/2,2,a ~ 1.5, 0.5 ~ Left out: lines that repeat the names of the columns (1, first
+          units below the names   ~ UTF-8        ~ price,size,label/EUR,cm,/1.5,0.5,a            ~ 1.5, 0.5    ~ units or further names:
+          two lines of names      ~ UTF-8        ~ all,all,result/price,size,label/1.5,0.5,a     ~ 1.5, 0.5    ~ a.csv:2.
+          joined files            ~ UTF-8        ~ price,size,label/1.5,0.5,a/price,size,label/2,2,a ~ 1.5, 0.5 ~ Skipped lines that repeat the header: 1 from
           years as names          ~ UTF-8        ~ 2019,2020,label/1.5,0.5,a                     ~ 1.5, 0.5    ~
           numbers as names        ~ UTF-8        ~ 0,1,label/1.5,0.5,a                           ~ 1.5, 0.5    ~
-          the same name twice     ~ UTF-8        ~ size,size,label/1.5,0.5,a                     ~ 1.5, 0.5    ~ another one is called 'size (2)'
+          the same name twice     ~ UTF-8        ~ size,size,label/1.5,0.5,a                     ~ 1.5, 0.5    ~ were renamed: size (2).
           commas at the end       ~ UTF-8        ~ price,size,label/1.5,0.5,a,,                  ~ 1.5, 0.5    ~
-          accents                 ~ windows-1252 ~ price;größe;label/1,5;0,5;a                   ~ 1.5, 0.5    ~ is not UTF-8 and is read as Windows-1252
+          accents                 ~ windows-1252 ~ price;größe;label/1,5;0,5;a                   ~ 1.5, 0.5    ~ are not UTF-8, so they are read as Windows-1252
           """,
       useHeadersInDisplayName = true)
   void readsAllNotations(String what, String encoding, String lines, String numbers, String told)
@@ -180,14 +180,14 @@ class PeoplesTablesTest {
           01067, 10115            ~ category
           <50, >=50               ~ category
           agree, -, 1             ~ category
-          7, 7                    ~ one value only
+          7, 7                    ~ constant
           , ?                     ~ empty
           2024-01-31, 2024-02-01  ~ dates
           3 Jan 2024, 4 Feb 2024  ~ dates
           20240131, 20240201      ~ dates
           1700000000, 1700000060  ~ dates
           1700000000123, 1700000060456 ~ dates
-          4917612345678, 4430123456789 ~ names things
+          4917612345678, 4430123456789 ~ looks like an identifier
           """)
   void knowsTheKindOfAColumn(String cells, String kind) throws IOException {
     String[] values = cells.split(", ", -1);
@@ -221,9 +221,9 @@ class PeoplesTablesTest {
                 new Feature.Category("work", List.of("home", "office"))));
     assertThat(Datasets.open(directory.resolve("a.csv"), Split.TRAIN).fit(run).notes())
         .containsExactly(
-            "income: the mean is 1.65 here, and 1610 in the run. Is that another unit, or another"
-                + " decimal mark?",
-            "work: the run does not know 20 of 40 values. It knows home, office.");
+            "Warning: These means are far from the run's, so check for another unit or"
+                + " decimal mark: income (1.65 here, 1610 in the run).",
+            "Warning: Many values are categories that the run does not know: work (20 of 40; it knows home, office).");
   }
 
   /** Files, separated by semicolons; the lines after their first one repeat. */
@@ -233,10 +233,10 @@ class PeoplesTablesTest {
       quoteCharacter = '`',
       textBlock =
           """
-          train.csv: size,kind,ill/1.5,a,no/2.5,b,yes/3.5,a,yes                            ~ Which column should the model predict? Any with numbers will do, and these may hold classes: ill (no, yes), size (1.5, 2.5, 3.5), kind (a, b). Choose with --label ill
-          train.csv: ill,size/no,1.51/yes,2.73/no,9.81                                      ~ Which column should the model predict? Any with numbers
-          train.csv: size,kind,ill/1.5,a,no/2.5,b,yes; test.csv: kind,size/a,1/b,2          ~ 'ill' is the label, because test.csv lacks it.
-          train.csv: size,class,ill/1.5,a,no/2.5,b,yes; test.csv: class,size/a,1/b,2        ~ 'ill' is the label, because test.csv lacks it.
+          train.csv: size,kind,ill/1.5,a,no/2.5,b,yes/3.5,a,yes                            ~ Which column should the model predict? It can be any numeric column, or one of these, which may hold classes: ill (no, yes), size (1.5, 2.5, 3.5), kind (a, b). Choose with --label ill
+          train.csv: ill,size/no,1.51/yes,2.73/no,9.81                                      ~ Which column should the model predict? It can be any numeric column
+          train.csv: size,kind,ill/1.5,a,no/2.5,b,yes; test.csv: kind,size/a,1/b,2          ~ The label is 'ill', because test.csv lacks it.
+          train.csv: size,class,ill/1.5,a,no/2.5,b,yes; test.csv: class,size/a,1/b,2        ~ The label is 'ill', because test.csv lacks it.
           one.csv: size/1.5/2.5; two.csv: size/3.5/4.5                                      ~ has only the column size;
           x_train.csv: size,age/1.5,1/2.5,2; y_train.csv: ill/yes/no                        ~ have no column in common; put all columns into one file.
           data.txt: size,label/1,a/2,b; README.txt: About/these data                        ~ predicted from just size
@@ -260,7 +260,7 @@ class PeoplesTablesTest {
     }
     Files.writeString(directory.resolve("train.csv"), train);
     Files.writeString(directory.resolve("test.csv"), "size,kind\n2.5,b\n1.5,c\n");
-    assertThat(told(directory)).contains("'kind' is the label, because only this");
+    assertThat(told(directory)).contains("The label is 'kind', because only this");
   }
 
   private static String told(Path data) {
@@ -277,7 +277,7 @@ class PeoplesTablesTest {
     Path table = CASES.resolve("header-with-trailing-comma");
     assertThat(told(table))
         .contains(
-            "'finding' is the label, because only this column has few values. For another one, add"
+            "Warning: The label is 'finding', because only this column has few values. To predict another one, add"
                 + " --label COLUMN");
   }
 

@@ -82,7 +82,7 @@ class TablesTest {
         .hasMessage(file + ":3: There is no class 'perhaps' in this run; its classes are no, yes.");
     assertThatThrownBy(() -> data.fit(spec(List.of("perhaps", "yes"), "c")))
         .hasMessage(
-            "%s has no column c, which the run needs; it has a, b. If only the title differs, write 'columns: {a: c}' in %s. If you have no such column, write 'missing: [c]'.",
+            "%s has no column c, which the run needs; it has a, b. If only the name differs, write 'columns: {a: c}' in %s. If you have no such column, write 'missing: [c]'.",
             file, directory.resolve("data.yaml"));
     assertThatThrownBy(() -> data.fit(DataSpec.numbered(2)))
         .hasMessageContaining("The run does not name the columns of its tables");
@@ -124,7 +124,7 @@ class TablesTest {
     assertThat(sample(data, 2)).containsExactly(0, 0, 1, -1, 0);
     assertThat(data.label(0)).isEqualTo(1);
     assertThat(data.size()).isEqualTo(3);
-    assertThat(data.notes()).last().asString().startsWith("Left out: 1 of 4 samples.");
+    assertThat(data.notes()).last().asString().startsWith("Warning: Skipped 1 of 4 samples.");
   }
 
   @Test
@@ -132,7 +132,7 @@ class TablesTest {
     Path file = directory.resolve("a.csv");
     assertRefused("", file + " is empty; its first line must name the columns.");
     assertRefused("a,label\n", file + " has 0 rows and 2 columns;");
-    assertRefused("label\n1\n", file + " has only the column label; to learn, it needs one");
+    assertRefused("label\n1\n", file + " has only the column label; training needs a label column");
     assertRefused("a,b\n1,2\n", file + ": Which column should the model predict?");
     assertRefused("a,label\n1,2\n3,4\n5,6,7\n", file + ":4 has 3 cells, but there are 2 columns");
   }
@@ -150,7 +150,7 @@ class TablesTest {
     assertThat(data.features()).containsExactly("a");
     assertThat(data.className(1)).isEqualTo("dog");
     assertOptionsRefused("lable: a", ": There is no option lable; choose from label, ignore,");
-    assertOptionsRefused("label: b", "a.csv has no column b for the classes; it has a, label;");
+    assertOptionsRefused("label: b", "a.csv has no label column b; it has a, label.");
     assertOptionsRefused("ignore: [b]", ": 'ignore' names a column b, which ");
     assertOptionsRefused("window: 0", ": window and stride must be at least 1.");
     assertOptionsRefused("window: x", ": window has a wrong value; write it like");
@@ -213,7 +213,7 @@ class TablesTest {
         .isCloseTo(-0.5, within(1e-4));
     Dataset words = read(twenty + "5,dear\n");
     assertThat(words.fit(spec).notes())
-        .containsExactly("Left out: 1 of 40 samples, because they have no label.");
+        .containsExactly("Warning: Skipped 1 of 40 samples, because they have no label.");
   }
 
   @Test

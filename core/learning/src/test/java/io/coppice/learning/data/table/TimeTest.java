@@ -116,7 +116,7 @@ class TimeTest {
         200,
         i -> time(step.applyAsInt(i), pattern) + ";" + step.applyAsInt(i) + ".5;" + i % 2);
     assertThat(steps(parts().test())).hasSameElementsAs(range(160, 200));
-    assertThat(parts().notes()).anyMatch(note -> note.startsWith("The latest fifth is kept"));
+    assertThat(parts().notes()).anyMatch(note -> note.startsWith("The latest fifth is held out"));
     assertThat(steps(windows())).isEqualTo(range(0, 200));
     assertThat(windows().notes()).anyMatch(note -> note.contains("a.csv: The rows are sorted"));
   }
@@ -130,7 +130,7 @@ class TimeTest {
         i -> (i == 9 ? "" : time(69_999 - i)) + "," + (69_999 - i) + ".5," + i % 2);
     Dataset data = windows();
     assertThat(steps(data)).isSorted();
-    assertThat(data.notes()).anyMatch(note -> note.startsWith("1 of 70,000 rows have no"));
+    assertThat(data.notes()).anyMatch(note -> note.startsWith("Warning: 1 of 70,000 rows have no"));
     assertThat(data.fit(data.spec()).name(0)).isEqualTo("a.csv:69994");
   }
 
@@ -198,10 +198,12 @@ class TimeTest {
   void aLogThatIsDividedAtRandomGetsAWarning() throws IOException {
     IntFunction<String> slow = i -> Math.sin(i / 9.0) + "," + Math.cos(i / 7.0) + "," + i / 20 % 2;
     write("train.csv", "a,b,label", 200, slow);
-    assertThat(parts().notes()).anyMatch(note -> note.startsWith("Neighbouring rows are alike"));
+    assertThat(parts().notes())
+        .anyMatch(note -> note.startsWith("Warning: Neighbouring rows are similar"));
     write("train.csv", "time,a,b,label", 100, i -> time(2 * i) + "," + slow.apply(2 * i));
     write("test.csv", "time,a,b,label", 30, i -> time(6 * i + 1) + "," + slow.apply(6 * i + 1));
-    assertThat(parts().notes()).anyMatch(note -> note.startsWith("30 of 30 test rows lie between"));
+    assertThat(parts().notes())
+        .anyMatch(note -> note.startsWith("Warning: 30 of 30 test rows lie between"));
   }
 
   @Test

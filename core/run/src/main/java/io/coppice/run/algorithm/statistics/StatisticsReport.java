@@ -25,8 +25,9 @@ import java.util.stream.Stream;
 public record StatisticsReport(TableStatistics statistics) {
 
   private static final String ROUNDING =
-      "Agents count groups of at least five people, and round to five rows. Rarer values do not show."
-          + " In a private run, nobody counts with more rows than five people of the same agent have.";
+      "For privacy, counts are rounded to five rows, and values that fewer than five people"
+          + " share are hidden. In a private run, each person's rows are capped at the fifth-largest"
+          + " number of rows per person at that agent.";
 
   private static final List<String> HEAD =
       List.of(
@@ -82,8 +83,9 @@ public record StatisticsReport(TableStatistics statistics) {
         .toList();
   }
 
-  private String caveats() {
-    return (ROUNDING + " " + String.join(" ", statistics.caveats())).strip();
+  private List<String> caveats() {
+    return Stream.concat(Stream.of(ROUNDING.split("(?<=\\.) ")), statistics.caveats().stream())
+        .toList();
   }
 
   /** With aligned columns. */
@@ -100,7 +102,7 @@ public record StatisticsReport(TableStatistics statistics) {
         .formatted(
             text,
             Figures.count(statistics.rows(), "row"),
-            caveats().replace(". ", "." + System.lineSeparator()));
+            String.join(System.lineSeparator(), caveats()));
   }
 
   /** The same lines as CSV. */
@@ -116,7 +118,7 @@ public record StatisticsReport(TableStatistics statistics) {
         JsonNodeFactory.instance
             .objectNode()
             .put("rows", statistics.rows())
-            .put("rounding", caveats());
+            .put("rounding", String.join(" ", caveats()));
     for (Distribution column : statistics.all()) {
       ObjectNode one =
           json.withArrayProperty("columns")
