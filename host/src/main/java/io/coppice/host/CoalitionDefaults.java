@@ -98,7 +98,7 @@ public final class CoalitionDefaults {
     }
     if (!missing.isEmpty()) {
       notes.accept(
-          "Left out, because they have not joined yet: " + String.join(", ", missing) + ".");
+          "Warning: These partners are left out, because they have not joined yet: " + String.join(", ", missing) + ".");
     }
     return withKeepers(
             draft, partners.stream().map(Partner::name).sorted().toList(), earlier, notes)
@@ -179,7 +179,7 @@ public final class CoalitionDefaults {
       List<String> gone = gone(coalition, state.run());
       if (!state.isOver() && !gone.isEmpty()) {
         sentences.add(
-            "Run %s cannot continue without %s; 'coppice run finish %1$s' ends it."
+            "Warning: Run %s cannot continue without %s; 'coppice run finish %1$s' ends it."
                 .formatted(state.run().id(), String.join(", ", gone)));
       }
     }

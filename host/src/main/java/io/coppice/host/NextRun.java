@@ -191,7 +191,7 @@ final class NextRun {
         before.map(score -> Figures.decimals(score, 4)).orElse("not measured"));
     if (before.filter(score -> score > 0 && now < score / 2).isPresent()) {
       out.println(
-          "That is less than half. A new model will probably be better: start without --from.");
+          "Warning: The model has less than half of its earlier score. A new model will probably be better: start without --from.");
     }
     List<String> unknown =
         IntStream.range(0, data.size())

@@ -92,7 +92,7 @@ record NoiseChoice(
     }
     people.ifPresent(count -> checkPeople(count, epsilon));
     notes.accept(
-        "The run has differential privacy, because %s %s it. Epsilon %s suits about %s people or more."
+        "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all."
             .formatted(
                 listed(requiring),
                 requiring.size() == 1 ? "requires" : "require",
@@ -137,10 +137,10 @@ record NoiseChoice(
 
   private UserError stop(String why, double wanted) {
     double rest = Math.min(USUAL_LIMIT, epsilonOf(left()));
-    List<String> lines = new ArrayList<>(List.of(why + " No training was started. The ways on:"));
+    List<String> lines = new ArrayList<>(List.of(why + " No training was started. You can continue in these ways:"));
     if (rest >= LEAST_EPSILON) {
       lines.add(
-          "* With noise, and all of the remaining budget. That suits about %s people or more:"
+          "* With noise, and all of the remaining budget. That needs about %s people:"
               .formatted(Figures.count(leastPeople(USEFUL, rest))));
       lines.add("    " + line(command, text(rest)));
     }

@@ -1,5 +1,6 @@
 package io.coppice.host;
 
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -83,8 +84,9 @@ public final class RunStarter {
   private final Optional<Coalition> coalition;
   private final Options options;
   private final PrintWriter out;
+  private final PrintWriter details;
 
-  /** What a person should know about the data. */
+  /** What the operator should know. It waits until the draft has no mistakes. */
   private final List<String> notes = new ArrayList<>();
 
   /** Settings that follow from the data. */
@@ -98,19 +100,21 @@ public final class RunStarter {
 
   /**
    * @param sizing of topics that do not exist yet
-   * @param out is told what was chosen, and why
+   * @param details is told which settings were chosen, and why
    */
   public RunStarter(
       ClusterOptions cluster,
       Sizing sizing,
       Optional<Coalition> coalition,
       Options options,
-      PrintWriter out) {
+      PrintWriter out,
+      PrintWriter details) {
     this.cluster = cluster;
     this.sizing = sizing;
     this.coalition = coalition;
     this.options = options;
     this.out = out;
+    this.details = options.dryRun() ? out : details;
   }
 
   /**
@@ -227,7 +231,9 @@ public final class RunStarter {
     }
     draft.aboutNetwork().ifPresent(notes::add);
     notes.forEach(out::println);
-    TrainingDefaults.explain(choices, draft, run, out);
+    TrainingDefaults.explain(choices, draft, run, out, details);
+    SettingsText.summary(RunDefinition.of(run, 0)).forEach(out::println);
+    out.println();
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       tellOfNoise(RunDefinition.of(run, 0), earlier);
     } else if (run.getPrivacy() != null) {
@@ -253,14 +259,14 @@ public final class RunStarter {
     }
     if (coalition.isPresent() && data.isPresent() && ImportedNetwork.isComputable(run)) {
       coalition.get().testOn(run.getRunId(), data.get());
-      out.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
+      details.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
     }
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
       RunDefinition defined = log.define(run, weights);
-      out.printf("Run %s is defined.%n", defined.id());
-      describe(run);
       out.printf(
-          "%nIt starts when %d agents have joined.%n", run.getParticipation().getExpectedAgents());
+          "Run %s is defined. It starts when %d agents have joined.%n",
+          defined.id(), run.getParticipation().getExpectedAgents());
+      describe(run);
       return Optional.of(defined);
     }
   }
@@ -271,8 +277,8 @@ public final class RunStarter {
     Optional<Path> data = known.filter(Files::exists);
     if (data.isEmpty() && previous.isComputable()) {
       notes.add(
-          known.map(path -> "The test data " + path + " are gone. ").orElse("")
-              + "Without --data, this run has no accuracy, unless 'coppice host' has --test-data.");
+          known.map(path -> "Warning: The test data " + path + " are gone. ").orElse("Warning: ")
+              + "Without --data, this run's models are not tested, unless 'coppice host' has --test-data.");
     }
     return data;
   }
@@ -287,8 +293,8 @@ public final class RunStarter {
     Proposal proposal = UserError.reading("--data", own::proposal);
     RunDraft alone = suit(draft, own, proposal.spec(), own.size(), own.size());
     DataDefaults.checkCanPublish("--data", own);
-    notes.addAll(own.notes());
-    notes.addAll(proposal.notes());
+    tellAboutData(own.notes());
+    tellAboutData(proposal.notes());
     Optional<DataSpec> question = NoiseDefaults.question(draft, own, proposal.spec(), notes::add);
     if (question.isPresent()) {
       return suitWithNoise(draft, alone, id, own, question.get());
@@ -297,7 +303,7 @@ public final class RunStarter {
         DataDefaults.statistics(draft, own, proposal.spec(), notes::add);
     if (query.isEmpty() || options.dryRun()) {
       query.ifPresent(
-          _ -> notes.add("A real start takes columns, words and knots from all agents."));
+          _ -> notes.add("A real start derives the preprocessing from statistics of all agents."));
       return alone;
     }
     // This also finds mistakes before anybody is asked.
@@ -310,21 +316,20 @@ public final class RunStarter {
       TableStatistics all =
           new StatisticsRun(Log.of(cluster.config()), out).before(id, wanted, lostIds());
       Proposal common = all.proposal();
-      notes.addAll(common.notes());
+      tellAboutData(common.notes());
       List<String> added = new ArrayList<>(proposal.spec().ignored());
       added.removeAll(common.spec().ignored());
       if (!added.isEmpty()) {
         notes.add(
-            "Used after all, because other agents have values: " + Figures.list(added, 10) + ".");
+            "These columns are used after all, because other agents have values in them: " + Figures.list(added, 10) + ".");
       }
-      notes.add(
-          "To see the statistics: %s statistics %s%s"
-              .formatted(Shell.coppice(), id, cluster.given()));
+      details.printf(
+          "To see the statistics: %s statistics %s%s%n", Shell.coppice(), id, cluster.given());
       // The statistics count rows, and a window has several.
       int samples = Math.clamp(all.label().filled() / own.width(), agents, Integer.MAX_VALUE);
       return suit(draft, own, common.spec(), samples, samples / agents);
     } catch (UserError | DataFormatException e) {
-      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      notes.add("Warning: " + e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
       return alone;
     }
   }
@@ -337,7 +342,7 @@ public final class RunStarter {
       throws IOException, InterruptedException {
     alone.complete(); // finds mistakes before any budget is spent
     if (options.dryRun()) {
-      notes.add("A real start takes knots and class shares from noisy histograms of all agents.");
+      notes.add("A real start derives the preprocessing from noisy histograms of all agents.");
       return NoiseDefaults.afterHistograms(alone);
     }
     TrainingRun.Builder wanted = NoiseDefaults.histograms(draft, question).complete();
@@ -349,10 +354,10 @@ public final class RunStarter {
       found =
           new StatisticsRun(Log.of(cluster.config()), out).histogramsBefore(id, wanted, lostIds());
     } catch (UserError e) { // some agents may have paid for the histograms all the same
-      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      notes.add("Warning: " + e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
       return NoiseDefaults.afterHistograms(alone);
     }
-    notes.addAll(found.proposal().notes());
+    tellAboutData(found.proposal().notes());
     choices = NoiseDefaults.counted(choices, draft, found);
     RunDraft training =
         NoiseDefaults.afterHistograms(
@@ -379,6 +384,10 @@ public final class RunStarter {
     return withChoices(suited);
   }
 
+  private void tellAboutData(List<String> sentences) {
+    sentences.forEach(note -> (Notes.isWarning(note) ? out : details).println(note));
+  }
+
   private RunDraft withChoices(RunDraft draft) {
     RunDraft suited = draft;
     for (Choice choice : choices) {
@@ -392,7 +401,7 @@ public final class RunStarter {
     if (run.mayLackKeepers()) {
       out.println(RunStatus.patience(run));
     } else if (run.partners().size() == Settings.LEAST_PARTNERS) {
-      out.println(
+      details.println(
           "With three partners, each round waits for all, because a sum of two would show each the other's update.");
     }
     out.printf("%s%n%n", noise.allowance(NoiseDefaults.totalEpsilon(run.definition())));
@@ -435,6 +444,6 @@ public final class RunStarter {
   }
 
   private void describe(TrainingRun run) {
-    SettingsText.description(run).forEach((label, text) -> out.printf("  %-12s%s%n", label, text));
+    SettingsText.description(run).forEach((label, text) -> details.printf("  %-12s%s%n", label, text));
   }
 }

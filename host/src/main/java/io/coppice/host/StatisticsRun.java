@@ -83,7 +83,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
     String agents = await(run);
     NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
     out.printf(
-        "The noisy histograms are verified: about %,d people of %s.%n", found.people(), agents);
+        "The noisy histograms are verified: about %,d people from %s.%n", found.people(), agents);
     return found;
   }
 

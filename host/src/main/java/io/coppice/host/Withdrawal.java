@@ -1,5 +1,6 @@
 package io.coppice.host;
 
+import java.io.Writer;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
@@ -125,7 +126,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
         new RunStarter.Options(
             Optional.empty(), Optional.of(run.id()), Optional.empty(), false, false, List.of());
     RunDefinition defined =
-        new RunStarter(cluster, Sizing.DEFAULT, Optional.of(coalition), options, out)
+        new RunStarter(cluster, Sizing.DEFAULT, Optional.of(coalition), options, out, new PrintWriter(Writer.nullWriter()))
             .startNext(Continuation.rest(run, next, out::println), NextRun.afterLastRound(log, run))
             .orElseThrow();
     out.printf(

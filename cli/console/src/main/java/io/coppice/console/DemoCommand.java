@@ -29,6 +29,7 @@ final class DemoCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
+    out.holdWarnings();
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     new Demo(
             draft(),
@@ -37,6 +38,7 @@ final class DemoCommand extends Subcommand {
             port,
             Optional.ofNullable(report),
             out,
+            details(),
             LogFile::open)
         .run();
   }

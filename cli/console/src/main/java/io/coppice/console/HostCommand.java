@@ -68,7 +68,7 @@ final class HostCommand extends Subcommand {
         host.services().checkAggregator();
         for (Host.Rollback rollback : host.newRollbacks()) {
           out.printf(
-              "The log was rolled back: it lacks what %s has seen of %s. docs/years.md says what to do after a restore.%n",
+              "Warning: The log was rolled back: it lacks what %s has seen of %s. docs/years.md says what to do after a restore.%n",
               rollback.partner(), Figures.list(rollback.runs(), 10));
         }
       }

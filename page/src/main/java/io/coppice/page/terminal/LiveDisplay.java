@@ -68,7 +68,7 @@ public final class LiveDisplay implements RunDisplay {
     }
     int rounds = view.run().lastRound() + 1;
     int filled = BAR_WIDTH * done / rounds;
-    return "round %d/%d %s%s  %s"
+    return "%d of %d rounds done %s%s  %s"
         .formatted(
             done,
             rounds,

@@ -34,7 +34,8 @@ public final class PlainDisplay implements RunDisplay {
   private RunStopped printedStop;
 
   /**
-   * @param patience the time without a line after which a new status gets one
+   * @param patience the time without a line after which a new status gets one; ten times as long
+   *     while rounds proceed
    */
   public PlainDisplay(PrintWriter out, Duration patience) {
     this.out = out;
@@ -84,11 +85,13 @@ public final class PlainDisplay implements RunDisplay {
   }
 
   private void showStatus(RunView view) {
-    if (System.nanoTime() - printed < patience.toNanos()) {
+    boolean isHeldUp = RunStatus.isHeldUp(view) && !RunStatus.isYoung(view);
+    boolean isTraining = view.standing() == RunView.Standing.RUNNING && !isHeldUp;
+    if (System.nanoTime() - printed < patience.multipliedBy(isTraining ? 10 : 1).toNanos()) {
       return;
     }
     RunStatus now = RunStatus.of(view);
-    String status = RunStatus.isHeldUp(view) ? now + ". " + now.next() : now.toString();
+    String status = isHeldUp ? now + ". " + now.next() : now.toString();
     if (!status.equals(printedStatus)) {
       printedStatus = status;
       say("%s", status);
@@ -98,15 +101,11 @@ public final class PlainDisplay implements RunDisplay {
   private void print(RunView view, RoundProgress round) {
     OptionalDouble left = TimeLeft.seconds(view);
     say(
-        "round %d of %d: %s, density %s, %s active parameters, %s up, %s down,"
-            + " %s s per round%s",
+        "round %d (%d %%): %s, density %s, %s s per round%s",
         round.round(),
-        view.run().lastRound(),
+        100 * (round.round() + 1) / (view.run().lastRound() + 1),
         round.verdict().orElseThrow(),
         decimals(round.mask().density(), 4),
-        count(round.mask().activeParameters()),
-        bytes(round.bytesUp()),
-        bytes(round.bytesDown()),
         decimals(TimeLeft.recentSecondsPerRound(view), 2),
         left.isPresent() && left.getAsDouble() > 0
             ? ", " + clock(left.getAsDouble()) + " left"

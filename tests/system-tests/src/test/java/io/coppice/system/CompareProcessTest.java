@@ -35,7 +35,7 @@ class CompareProcessTest {
 
     JavaProcess killed = Programs.coppice(temporary, options(data, out, "none,prunefl")).start();
     killed.awaitLine("prunefl (2 of 2)");
-    killed.awaitLine("round 2 of 7: ");
+    killed.awaitLine("round 2 (37 %): ");
     killed.kill();
     assertThat(out.resolve("none.csv")).exists();
     assertThat(out.resolve("prunefl.csv")).doesNotExist();

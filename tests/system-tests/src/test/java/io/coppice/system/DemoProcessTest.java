@@ -50,7 +50,7 @@ class DemoProcessTest {
     call.addAll(
         List.of("--model", "logistic", "--link", "1mbit")); // slow enough to kill it in time
     JavaProcess killed = Programs.coppice(temporary, call).start();
-    killed.awaitLine("round 2 of 8: ");
+    killed.awaitLine("round 2 (33 %): ");
     killed.kill();
     assertThat(report).doesNotExist();
 

@@ -68,7 +68,7 @@ class NoiseByDefaultTest extends CoalitionStory {
     firstDay("");
     Command refused = operator.type("coppice run start --run tumours-1 --data test.csv");
     assertThat(follow(refused, "all of the remaining budget").succeed())
-        .contains("It includes the histograms", "allow 1 run like this one");
+        .contains("This includes the statistics", "allow 1 run like this one");
     assertThat(refused.output()).contains("people are too few", "No training was started");
     awaitEnd("tumours-1");
     awaitEnd("tumours-1-statistics-2");

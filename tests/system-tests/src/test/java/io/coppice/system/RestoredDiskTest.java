@@ -319,7 +319,7 @@ class RestoredDiskTest extends CoalitionStory {
         () -> {
           Await.pause(Duration.ofSeconds(1));
           String status = command("run status", run);
-          assertThat(status).contains("0 of 1 are closed");
+          assertThat(status).contains("0 of 1 are done");
           return Stream.of(partners).allMatch(name -> status.contains(name + reason));
         },
         () -> command("run status", run));

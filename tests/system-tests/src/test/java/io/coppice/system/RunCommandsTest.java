@@ -156,7 +156,7 @@ class RunCommandsTest {
     CommandRun status = run("status");
     assertThat(status.out())
         .startsWith("Run pruned is stopped by ")
-        .contains(": new disks. 'coppice run resume' resumes it.", closed + " of 6 are closed");
+        .contains(": new disks. 'coppice run resume' resumes it.", closed + " of 6 are done");
     JsonNode document = json(run("status", "--json"));
     assertThat(document.get("state").asText()).isEqualTo("stopped");
     assertThat(document.get("closedRounds").asInt()).isEqualTo(closed);
@@ -172,7 +172,7 @@ class RunCommandsTest {
     CommandRun watch = watching.get();
     assertThat(watch.exitCode()).isZero();
     assertThat(watch.out())
-        .contains("round 5 of 5: accuracy")
+        .contains("round 5 (100 %): accuracy")
         // Six rounds may be too few to recover from two cuts.
         .containsPattern("Run pruned is finished\\.\\R(Warning: The pruned model .*\\R)?\\z");
     assertThat(log.events(RunStopped.class)).hasSize(1);
@@ -228,10 +228,10 @@ class RunCommandsTest {
             + " since round 0\\.");
     assertThat(run("watch", "patient").out()).contains("finished early by evaluator: no better");
     assertThat(run("watch", "abandoned").out())
-        .contains("round 1 of 89: accuracy", "finished early by ", ": d-2 is gone");
+        .contains("round 1 (2 %): accuracy", "finished early by ", ": d-2 is gone");
     assertThat(run("status", "abandoned").out())
         .startsWith("Run abandoned is finished early by ")
-        .contains("2 of 90 are closed")
+        .contains("2 of 90 are done")
         .doesNotContain("missing");
   }
 

@@ -44,7 +44,7 @@ class StatisticsTest extends CoalitionStory {
     Machine north = joins.keySet().iterator().next();
 
     assertThat(train("--run heart-1"))
-        .contains("300 rows of 3 agents", "other agents have values: cholesterol.");
+        .contains("300 rows of 3 agents", "other agents have values in them: cholesterol.");
     awaitEnd("heart-1");
     awaitEnd("heart-1-statistics");
     assertThat(train("--run heart-1 --if-absent")).contains("already exists with this definition");
@@ -107,9 +107,9 @@ class StatisticsTest extends CoalitionStory {
     joins.get(north).await("You require differential privacy");
     joins.get(north).answer("no");
     assertThat(exact.succeed())
-        .contains("north-agent does not take part: its owner's limit", "come from --data alone");
+        .contains("north-agent does not take part: its owner's limit", "from --data alone");
     awaitStatus("exact-statistics", "is finished");
-    assertThat(command("run status exact-statistics")).contains("0 of 3 are closed");
+    assertThat(command("run status exact-statistics")).contains("0 of 3 are done");
     assertThat(train("--run noisy --epsilon 8")).contains("The noisy histograms are verified");
   }
 }

@@ -227,7 +227,7 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(
             north.run(
                 "result", "--data", "patients.csv", "--command-config", "north/relay.properties"))
-        .contains("Run tumours-1 is verified.", "On patients.csv, only for you:", "density 0.3");
+        .contains("Run tumours-1 is verified.", "On patients.csv: ", "density 0.3");
     assertThat(north.file("tumours-1/model.onnx")).exists();
     assertThat(north.file("tumours-1/model.onnx.card.html"))
         .content(UTF_8)
@@ -291,7 +291,7 @@ class TwelveMonthsTest extends CoalitionStory {
       joins.get(hospital).answer("yes");
     }
     awaitStatus(run, waiting + " does not take part: its owner has not answered");
-    assertThat(command("run status", run)).contains("0 of 1 are closed");
+    assertThat(command("run status", run)).contains("0 of 1 are done");
     Command terminal = north.start("join");
     terminal.await(question);
     terminal.answer("yes");
@@ -322,7 +322,7 @@ class TwelveMonthsTest extends CoalitionStory {
 
   private void noise() throws IOException {
     assertThat(start("--from last:tumours-1 --set privacy.epsilon=8"))
-        .contains("Follows from privacy.epsilon", "Records of tumours-1, ", "allow 1 run like");
+        .contains("Single records are protected", "Records of tumours-1, ", "allow 1 run like");
     awaitEnd("tumours-11");
     joins
         .get(east)

@@ -63,6 +63,7 @@ final class ModelExportCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
+    out.holdWarnings();
     UserError.checkWritable("--out", file);
     boolean isC = file.toString().endsWith(".c");
     if (!isC && !file.toString().toLowerCase(Locale.ROOT).endsWith(".onnx")) {

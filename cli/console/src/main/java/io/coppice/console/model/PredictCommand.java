@@ -292,8 +292,12 @@ public final class PredictCommand extends Subcommand {
     checkNotOverwritten("--predictions", file.orElse(null), path);
     Map<String, Box> named = Regions.parse(regions);
     boolean isPipe = Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
+    boolean isFile = !isPipe && !data.equals("-");
+    if (isFile) {
+      err.holdWarnings();
+    }
     try (CurrentModel model = readModel()) {
-      if (!isPipe && !data.equals("-")) {
+      if (isFile) {
         answerFiles(model, path, named);
         return;
       }

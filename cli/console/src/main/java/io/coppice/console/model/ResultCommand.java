@@ -58,6 +58,7 @@ public final class ResultCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
+    out.holdWarnings();
     try (OpenLog open = log.open()) {
       RunView view = finished(open).settled(open.log());
       RunDefinition run = view.run();
@@ -109,10 +110,10 @@ public final class ResultCommand extends Subcommand {
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           verdict(best),
           Figures.decimals(model.mask().density(), 4));
-      out.printf("%s: everything that proves it.%n", directory.resolve("proof"));
+      out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);
       run.algorithm().remarks(run, model).forEach(out::println);
-      score.ifPresent(text -> out.printf("On %s, only for you: %s.%n", data, text));
+      score.ifPresent(text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
       card.rareClasses().forEach(out::println);
       assess(view);
     }
@@ -141,7 +142,7 @@ public final class ResultCommand extends Subcommand {
       out.println(RunView.CHOSEN_BY_SCORE);
     }
     if (view.run().decisions().contains(0)) {
-      out.println("The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);
+      details().println("The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);
     }
     Assessment assessment = Assessment.of(view);
     if (assessment.level() == Assessment.Level.USELESS) {
@@ -158,7 +159,7 @@ public final class ResultCommand extends Subcommand {
   }
 
   private static String verdict(Optional<RoundProgress> best) {
-    return best.flatMap(RoundProgress::verdict).map(verdict -> ", " + verdict).orElse("");
+    return best.flatMap(RoundProgress::verdict).map(verdict -> ", " + verdict.withBaseline()).orElse("");
   }
 
   /** Only PyTorch can compute such a network, so it also gives it the weights. */

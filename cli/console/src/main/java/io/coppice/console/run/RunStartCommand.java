@@ -55,6 +55,7 @@ final class RunStartCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
+    out.holdWarnings();
     RunDraft draft = RunOptions.draft(spec);
     if (runId != null) {
       draft.option("--run", "run", runId);
@@ -69,7 +70,7 @@ final class RunStartCommand extends Subcommand {
             dryRun,
             spec.root().commandLine().getParseResult().originalArgs());
     Optional<RunDefinition> run =
-        new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out)
+        new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out, details())
             .start(draft);
     if (run.isPresent()) {
       show(Log.of(cluster.config()), run.get());
@@ -83,6 +84,7 @@ final class RunStartCommand extends Subcommand {
             "The run is finished. To get its model:%n  %s model export %s --out model.onnx%s%n",
             Shell.coppice(), run.id(), cluster.given());
       } else if (watch) {
+        out.printWarnings(); // the run may take hours
         out.println();
         RunWatchCommand.watch(log, run, stop, cluster.given(), out);
       } else {

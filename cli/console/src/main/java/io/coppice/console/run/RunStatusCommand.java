@@ -33,7 +33,7 @@ final class RunStatusCommand extends Subcommand {
       if (json) {
         out.println(RunJson.of(view, round).toPrettyString());
       } else {
-        new StatusText(out).print(view, round, Instant.now());
+        new StatusText(out).print(view, round, Instant.now(), verbose);
       }
     }
   }

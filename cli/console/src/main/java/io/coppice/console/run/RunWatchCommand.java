@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import io.coppice.run.view.RoundProgress;
 import io.coppice.console.common.Subcommand;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.run.RunDefinition;
@@ -43,7 +44,16 @@ final class RunWatchCommand extends Subcommand {
       RunDisplay.watch(view, stop::isGiven, out);
       if (view.finished().isPresent()) {
         out.printf("Run %s is finished.%n", run.id());
-        Assessment.of(view).line().ifPresent(out::println);
+        Assessment assessment = Assessment.of(view);
+        if (run.algorithm().trainsNetwork() && assessment.level() != Assessment.Level.USELESS) {
+          view.bestRound()
+              .flatMap(RoundProgress::verdict)
+              .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
+          out.printf(
+              "%nTo verify the run, and get its model:%n  %s result %s%s%n",
+              Shell.coppice(), run.id(), options);
+        }
+        assessment.line().ifPresent(line -> out.printf("%n%s%n", line));
       } else if (view.standing() == RunView.Standing.VOID) {
         RunStatus status = RunStatus.of(view);
         out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());

@@ -28,7 +28,7 @@ public record StatusText(PrintWriter out) {
   /** Prints a table. The runs' logs must be read. */
   public void print(List<RunView> runs) {
     TextTable table =
-        new TextTable(2, "run", "state", "round", "agents", "density", "accuracy", "defined (UTC)");
+        new TextTable(2, "run", "state", "rounds done", "agents", "density", "score", "defined (UTC)");
     for (RunView run : runs) {
       int expected = run.run().definition().getParticipation().getExpectedAgents();
       table.row(
@@ -64,22 +64,25 @@ public record StatusText(PrintWriter out) {
    *
    * @param run with its log read
    * @param now the current time
+   * @param isVerbose whether to list its settings
    */
-  public void print(RunView run, Optional<OpenRound> open, Instant now) {
+  public void print(RunView run, Optional<OpenRound> open, Instant now, boolean isVerbose) {
     RunStatus status = RunStatus.of(run, open);
     out.println("Run %s %s. %s".formatted(run.run().id(), status.doing(), status.next()).strip());
-    Assessment.of(run).line().ifPresent(out::println);
     out.println();
-    SettingsText.description(run.run().definition()).forEach(this::line);
-    run.protection().promise().forEach(sentence -> line("noise", sentence));
+    SettingsText.summary(run.run()).forEach(out::println);
+    run.protection().promise().forEach(out::println);
     if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
-      line("noise", PrivacyGuarantee.WITHOUT_NOISE);
+      out.println(PrivacyGuarantee.WITHOUT_NOISE);
     }
     out.println();
+    if (isVerbose) {
+      SettingsText.description(run.run().definition()).forEach(this::line);
+    }
     line("defined", time(Instant.ofEpochMilli(run.run().since())) + " UTC");
     run.finished().ifPresent(end -> line("finished", time(end.getFinishedAt()) + " UTC"));
     line(
-        "rounds", run.lastClosedRound() + 1 + " of " + (run.run().lastRound() + 1) + " are closed");
+        "rounds", run.lastClosedRound() + 1 + " of " + (run.run().lastRound() + 1) + " are done");
     names("joined", run.agents());
     status.versions().forEach((version, agents) -> line("version", version + ": " + agents));
     StatusLine.of(run).forEach(line -> line(line.label(), line.text()));
@@ -88,6 +91,7 @@ public record StatusText(PrintWriter out) {
       String of = run.finished().isPresent() ? "" : " of " + Figures.round(run.lastClosedRound());
       line("seal", run.seal() + of);
     }
+    Assessment.of(run).line().ifPresent(text -> out.printf("%n%s%n", text));
   }
 
   private void line(String label, String text) {

@@ -1,5 +1,7 @@
 package io.coppice.experiments.demo;
 
+import io.coppice.run.draft.SettingsText;
+import io.coppice.learning.data.Notes;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
@@ -57,6 +59,7 @@ import java.util.function.Consumer;
  * @param directory keeps the log
  * @param port the broker's port on 127.0.0.1; 0 for a free one
  * @param report file for the figures as JSON
+ * @param details for lines that most users do not need
  * @param openLogFile called with the file for log lines, once the directory has been checked
  */
 public record Demo(
@@ -66,6 +69,7 @@ public record Demo(
     int port,
     Optional<Path> report,
     PrintWriter out,
+    PrintWriter details,
     Consumer<Path> openLogFile) {
 
   private static final DateTimeFormatter RUN_ID =
@@ -94,14 +98,14 @@ public record Demo(
     Federation.checkPort(port);
     data.prepare("--dir", directory, openLogFile);
     DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(w -> say("%s", w));
-    data.notes(run.build()).forEach(note -> say("%s", note));
+    data.notes(run.build()).forEach(this::tellAboutData);
     if (run.getTraining().getWeights() == UpdateWeights.EQUAL
         && !draft.isPrivate()
         && !draft.solves()) {
       warnOfFewSamples(shares, run.getTraining().getBatchSize());
     }
     if (!data.needsHistograms()) {
-      TrainingDefaults.explain(data.choices(), draft, run.build(), out);
+      TrainingDefaults.explain(data.choices(), draft, run.build(), out, details);
     }
     return shares;
   }
@@ -123,7 +127,7 @@ public record Demo(
             .summaryStatistics();
     if (few.getCount() > 0) {
       say(
-          "%d of %d agents have fewer samples than a batch of %d; the smallest has %d. Their"
+          "Warning: %d of %d agents have fewer samples than a batch of %d; the smallest has %d. Their"
               + " updates count like all others; --set training.weights=samples changes that.",
           few.getCount(), shares.size(), batch, few.getMin());
     }
@@ -150,46 +154,21 @@ public record Demo(
     TrainingRun.Builder run =
         Federation.withPartners(draft, Optional.of(directory)).complete().setRunId(id);
     if (data.needsHistograms()) {
-      TrainingDefaults.explain(data.choices(), draft, run.build(), out);
+      TrainingDefaults.explain(data.choices(), draft, run.build(), out, details);
     }
     RunDefinition defined = federation.define(draft, run, directory + " holds", "--dir");
-    say(
-        "%s run %s: %s with %s parameters, %d agents; %s",
-        existing.isPresent() ? "Resuming" : "Starting",
-        defined.id(),
-        defined.definition().getArchitecture().getNetwork(),
-        Figures.count(defined.layout().size()),
-        shares.size(),
-        data);
-    if (!defined.isPrivate()) {
-      say(
-          "The run is open and has no noise, so readers of the log see every agent's update."
-              + " --privacy hides updates, and --epsilon 8 also protects single people.");
-    } else if (defined.hasDifferentialPrivacy()) {
-      PrivacyGuarantee.of(defined, List::of).promise().forEach(out::println);
-      say("%s", data.aboutRecords());
-    } else {
-      say(
-          "%s%s",
-          PrivacyGuarantee.WITHOUT_NOISE,
-          defined.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
-      int unused =
-          shares.stream()
-              .mapToInt(own -> own.train().size() - own.fit(defined).train().size())
-              .sum();
-      say(
-          "Agents hide what fewer than five of their people have: words, numbers and classes. That leaves out %s.",
-          Figures.count(unused, "sample"));
-    }
-    say(
-        "Kafka at %s, schema registry at %s",
+    say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
+    SettingsText.summary(defined).forEach(out::println);
+    describePrivacy(defined, data, shares);
+    details.printf(
+        "Kafka at %s, schema registry at %s%n",
         log.cluster().bootstrapServers(), log.cluster().registryUrl());
     say("Watch it in a browser: %s/#/run/%s%n", federation.page(), defined.id());
     try (RunView view = new RunView(log, defined)) {
       federation.train(view, shares, data.link(), out);
       TrainedModel model = TrainedModels.of(log, defined, TrainedModels.best(log, view));
       Summary summary = Summary.of(view, model);
-      summary.print(view, out);
+      summary.print(view, out, details);
       ObjectNode json = summary.json(view, data.toString());
       describeModel(defined, model, json);
       ModelCard.of(model, log, view).rareClasses().forEach(out::println);
@@ -208,9 +187,36 @@ public record Demo(
         priceOfNoise(verdict.get()).ifPresent(plain -> json.set("withoutNoise", plain));
       }
       report.ifPresent(file -> ReportFile.write(file, json));
-      printCommands(
-          defined, statistics.isPresent() && !data.needsHistograms(), Assessment.of(view));
+      printCommands(defined, Assessment.of(view));
       return new Outcome(json, verdict);
+    }
+  }
+
+  private void tellAboutData(String note) {
+    (Notes.isWarning(note) ? out : details).println(note);
+  }
+
+  private void describePrivacy(RunDefinition run, LocalData data, List<AgentData> shares) {
+    if (!run.isPrivate()) {
+      say(
+          "Readers of the log can see every agent's update. --privacy hides them, and --epsilon 8"
+              + " adds differential privacy.");
+    } else if (run.hasDifferentialPrivacy()) {
+      PrivacyGuarantee.of(run, List::of).promise().forEach(out::println);
+      say("%s", data.aboutRecords());
+    } else {
+      say(
+          "%s%s",
+          PrivacyGuarantee.WITHOUT_NOISE,
+          run.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
+      int unused =
+          shares.stream().mapToInt(own -> own.train().size() - own.fit(run).train().size()).sum();
+      if (unused > 0) {
+        say(
+            "Warning: The agents leave out %s, because a private run hides classes and values that"
+                + " fewer than five people at a site share.",
+            Figures.count(unused, "sample"));
+      }
     }
   }
 
@@ -225,13 +231,13 @@ public record Demo(
             0,
             Optional.empty(),
             new PrintWriter(Writer.nullWriter()),
+            new PrintWriter(Writer.nullWriter()),
             _ -> {});
     try {
       LocalData data = new LocalData(dataOptions, plain.given);
       Outcome outcome = plain.train(data, plain.prepare(data));
       say("  with noise:     %s", noisy);
       outcome.verdict().ifPresent(verdict -> say("  without noise:  %s", verdict));
-      say("A demo spends no partner's privacy budget.");
       return Optional.of(outcome.json());
     } catch (UserError e) {
       say("These settings and data allow no run without noise: %s", e.getMessage());
@@ -255,7 +261,7 @@ public record Demo(
     TrainingRun.Builder wanted = Federation.withPartners(draft, Optional.of(directory)).complete();
     RunDefinition run =
         federation.define(draft, wanted.setRunId(id), directory + " holds", "--dir");
-    say("Asking the agents for statistics: %s/#/run/%s", federation.page(), id);
+    say("Collecting statistics from the agents ...");
     try (RunView view = new RunView(log, run)) {
       federation.train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
     }
@@ -266,7 +272,7 @@ public record Demo(
     for (RunDefinition run : log.runs()) {
       if (run.countsRawValues() && run.hasDifferentialPrivacy()) {
         NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
-        found.proposal().notes().forEach(out::println);
+        found.proposal().notes().forEach(this::tellAboutData);
         data.take(found, given);
       }
     }
@@ -278,10 +284,11 @@ public record Demo(
       TrainedModel compact = CompactModel.of(model);
       long bytes = OnnxFile.size(compact, CoppiceVersion.read());
       json.put("onnxBytes", bytes);
-      say("%nThe model's ONNX file has %s.", Figures.bytes(bytes));
-      OnnxFile.adviceOnSize(compact).ifPresent(out::println);
+      (model.mask().density() < 1 ? details : out)
+          .printf("The model's ONNX file has %s.%n", Figures.bytes(bytes));
+      OnnxFile.adviceOnSize(compact).ifPresent(details::println);
     } catch (IllegalArgumentException e) {
-      say("%nThe model has no compact ONNX file: %s", e.getMessage());
+      say("Warning: The model has no compact ONNX file: %s", e.getMessage());
     }
   }
 
@@ -297,7 +304,7 @@ public record Demo(
       Optional<long[]> sum = RunModels.sum(model.round(), log, view.run());
       card = sum.isPresent() ? card.knowing(view.run(), sum.get(), test, true) : card;
     } catch (IllegalArgumentException e) {
-      say("The model cannot answer 'unknown': %s", e.getMessage());
+      say("Warning: The model cannot answer 'unknown': %s", e.getMessage());
     }
     Path file = photoModel(directory, model.run());
     try {
@@ -316,7 +323,7 @@ public record Demo(
           result.violation(),
           fault -> UserError.failed("The run is NOT verified: " + fault.getMessage()));
       say(
-          "%nVerified: %s recomputed from the log, bit for bit.",
+          "Verified: the audit has recomputed the model from %s in the log, bit for bit.",
           Figures.count(result.updates(), "update"));
     }
   }
@@ -326,29 +333,17 @@ public record Demo(
     out.flush();
   }
 
-  private void printCommands(RunDefinition run, boolean hasStatistics, Assessment assessment) {
-    say(
-        "%nThe log is in %s (%s). To read it:",
-        directory, Figures.bytes(DiskSpace.used(directory)));
+  private void printCommands(RunDefinition run, Assessment assessment) {
     String coppice = Shell.coppice();
     String dir = Shell.quoted(directory);
-    say("  %s page --dir %s     (the page again)", coppice, dir);
+    say("%nThe log is in %s (%s). Next:", directory, Figures.bytes(DiskSpace.used(directory)));
+    if (assessment.level() != Assessment.Level.USELESS) {
+      say("  %s predict --dir %s --data NEW-DATA", coppice, dir);
+      say("  %s model export --dir %s --out model.onnx", coppice, dir);
+    }
+    say("  %s page --dir %s", coppice, dir);
     say("  %s tail rounds --dir %s", coppice, dir);
     say("  %s audit verify %s --dir %s", coppice, run.id(), dir);
-    say("  %s serve --dir %s     (a broker for your own tools)", coppice, dir);
-    if (hasStatistics) {
-      say("  %s statistics --dir %s     (quartiles and shares)", coppice, dir);
-    }
     assessment.line().ifPresent(line -> say("%n%s", line));
-    if (assessment.level() == Assessment.Level.USELESS) {
-      return;
-    }
-    if (assessment.level() != Assessment.Level.FINE) {
-      say("  %s result --dir %s     (the best model)", coppice, dir);
-      return;
-    }
-    say("%nTo use the model:");
-    say("  %s predict --dir %s --data NEW-DATA --predictions answers.csv", coppice, dir);
-    say("  %s model export --dir %s --out model.onnx", coppice, dir);
   }
 }

@@ -99,13 +99,13 @@ record Summary(
         .flatMap(RoundProgress::verdict);
   }
 
-  void print(RunView view, PrintWriter out) {
+  void print(RunView view, PrintWriter out, PrintWriter details) {
     Optional<MetricsSummary> best = best(view);
     Optional<MetricsSummary> verdict = verdict(view);
     out.printf(
         "%nAfter %s: %s.%n",
         count(view.lastClosedRound() + 1, "round"),
-        verdict.map(MetricsSummary::toString).orElse("accuracy unknown"));
+        verdict.map(MetricsSummary::withBaseline).orElse("accuracy unknown"));
     best.ifPresent(
         found ->
             out.printf(
@@ -114,37 +114,37 @@ record Summary(
     verdict
         .flatMap(MetricsSummary::recall)
         .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
-    view.protection().ofModel().forEach(out::println);
-    view.mask().ifPresent(mask -> print(view, mask, out));
-    out.printf(
+    view.protection().ofModel().forEach(details::println);
+    view.mask().ifPresent(mask -> print(view, mask, out, details));
+    (savings.rows().isEmpty() ? out : details).printf(
         "All agents together sent %s and read %s, in %s.%n",
         bytes(bytesUp), bytes(bytesDown), clock(seconds));
     if (!savings.rows().isEmpty()) {
       out.println();
       row(out, "What pruning saved", List.of("this run", "unpruned", "ratio"));
       savings.rows().forEach(row -> row(out, row.name(), row.texts()));
-      out.println(savings.note());
+      details.println(savings.note());
+      out.println();
     }
     // In a private run, agents do not say how long they train.
     if (!view.run().isPrivate() && !view.run().hasExactSums()) {
-      out.println();
-      training(out, "training of a round, first", firstTraining);
-      training(out, "training of a round, last", lastTraining);
+      training(details, "training of a round, first", firstTraining);
+      training(details, "training of a round, last", lastTraining);
     }
     view.round(RunDefinition.INITIAL_PRUNING_ROUND)
         .ifPresent(
             stage ->
-                out.printf("%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
+                details.printf("%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
   }
 
-  private static void print(RunView view, MaskSize mask, PrintWriter out) {
+  private static void print(RunView view, MaskSize mask, PrintWriter out, PrintWriter details) {
     out.printf(
         "Density %s, %s of %s parameters active.%n",
         decimals(mask.density(), 4), count(mask.activeParameters()), count(mask.layout().size()));
     mask.cost()
         .ifPresent(
             cost ->
-                out.printf(
+                details.printf(
                     "Its cost is %s of the full network's; the target was %s.%n",
                     decimals(cost, 2), view.run().definition().getPruning().getTargetCost()));
   }

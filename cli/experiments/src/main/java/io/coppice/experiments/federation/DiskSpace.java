@@ -37,7 +37,7 @@ public final class DiskSpace {
   static Optional<String> warning(String option, Path directory, double most, double free) {
     return unless(
         most <= free,
-        "This may write up to %s, but the disk of %s has only %s free: use another disk"
+        "Warning: This may write up to %s, but the disk of %s has only %s free: use another disk"
             + " (%s), or fewer --rounds or --agents.",
         Figures.bytes(most),
         directory,

@@ -85,9 +85,8 @@ public final class Federation implements AutoCloseable {
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
     WarmUp.ahead();
-    out.println("Starting a Kafka broker and a schema registry in " + directory);
+    out.printf("Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
-    out.println("Starting the aggregator and the pruning service");
     return new Federation(
         directory, HostServices.start(directory, cluster, TestData.always(Optional.of(test))));
   }
@@ -217,7 +216,7 @@ public final class Federation implements AutoCloseable {
       }
       if (view.shortenedUpdates() > 0) {
         out.printf(
-            "%s had fewer steps, to be in time. A longer agents.deadline avoids that.%n",
+            "Warning: %s had fewer training steps, to meet the deadline. A longer agents.deadline avoids that.%n",
             Figures.count(view.shortenedUpdates(), "update"));
       }
     } finally {

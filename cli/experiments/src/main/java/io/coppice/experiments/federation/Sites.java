@@ -43,7 +43,7 @@ record Sites(Map<String, int[]> samples) {
     Notes notes = new Notes();
     notes.addIf(
         agents < samples.size(),
-        "%d sites share %d agents. For one agent each, add --agents %1$d.",
+        "Warning: %d sites share %d agents. For one agent each, add --agents %1$d.",
         samples.size(),
         agents);
     return notes.list();

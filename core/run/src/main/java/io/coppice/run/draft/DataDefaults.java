@@ -34,7 +34,7 @@ public final class DataDefaults {
 
   /** What happens instead of federated statistics. */
   public static final String WITHOUT_STATISTICS =
-      "Columns, words and knots come from --data alone.";
+      "So the preprocessing is derived from --data alone.";
 
   private DataDefaults() {}
 
@@ -183,7 +183,7 @@ public final class DataDefaults {
             data, draft.data("target").target().map(proposed::predicting).orElse(proposed));
     if (query.spec().columns().size() > StatisticsQuery.MOST_COLUMNS) {
       notes.accept(
-          "Statistics take at most %,d columns. %s"
+          "Warning: Statistics take at most %,d columns. %s"
               .formatted(StatisticsQuery.MOST_COLUMNS, WITHOUT_STATISTICS));
     } else {
       return Optional.of(query);

@@ -62,7 +62,7 @@ public final class NoiseDefaults {
   /** For a draft that they {@link #suit}, while nobody has counted the people. */
   static List<Choice> choices() {
     return List.of(
-        new Choice(ALGORITHM, TableDpSgd.NAME, "it is a table, with noise"),
+        new Choice(ALGORITHM, TableDpSgd.NAME, "the data are a table, and the run has noise"),
         new Choice(NETWORK, SHALLOW, "each weight gets noise, so fewer are better"));
   }
 
@@ -99,12 +99,12 @@ public final class NoiseDefaults {
         || proposed.columns().size() > StatisticsQuery.MOST_COLUMNS
         || ofHistograms(draft) < LEAST_EPSILON) {
       notes.accept(
-          "Histograms need single rows, at most 1,000 columns, and an epsilon of about 0.4. "
+          "Warning: Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. "
               + DataDefaults.WITHOUT_STATISTICS
-              + " They have no noise, so use public data there.");
+              + " It is published without noise, so use public data there.");
       return Optional.empty();
     }
-    notes.accept("Words, classes and first knots come from --data, and have no noise.");
+    notes.accept("Categories, classes and value ranges of --data are published without noise.");
     DataSpec wanted = draft.data("target").target().map(proposed::predicting).orElse(proposed);
     return Optional.of(UserError.reading("--data", () -> NoisyHistograms.question(table, wanted)));
   }

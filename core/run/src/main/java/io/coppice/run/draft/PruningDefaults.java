@@ -148,7 +148,7 @@ final class PruningDefaults {
     double saving = 1 - upload / rounds;
     return unless(
         saving >= LEAST_SAVING,
-        "This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
+        "Warning: This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
         Figures.count(run.decisions().count(), "pruning step"),
         Figures.count(rounds, "round"),
         saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",

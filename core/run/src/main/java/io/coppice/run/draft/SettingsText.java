@@ -1,5 +1,11 @@
 package io.coppice.run.draft;
 
+import java.util.List;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.run.user.Figures;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
@@ -44,6 +50,48 @@ public final class SettingsText {
                   setting.kind().words()));
     }
     return file.toString();
+  }
+
+  /** What a run trains and how it prunes, in two sentences; none for a run without a network. */
+  public static List<String> summary(RunDefinition run) {
+    if (!run.algorithm().trainsNetwork()) {
+      return List.of();
+    }
+    TrainingRun own = run.definition();
+    DataSpec data = run.dataSpec();
+    String task =
+        data.columns().isEmpty()
+            ? data.classes().isEmpty() ? "" : ", to tell " + data.classes().size() + " classes apart"
+            : ", to predict '%s' from %s"
+                .formatted(
+                    data.label().orElse("label"), Figures.count(data.columns().size(), "column"));
+    int agents = own.getParticipation().getExpectedAgents();
+    return List.of(
+        "%s %s the network %s (%s) for %s%s%s."
+            .formatted(
+                Figures.count(agents, "agent"),
+                agents == 1 ? "trains" : "train",
+                own.getArchitecture().getNetwork(),
+                Figures.count(run.layout().size(), "parameter"),
+                own.getEvaluation().getPatience() > 0 ? "up to " : "",
+                Figures.count(own.getRounds(), "round"),
+                task),
+        pruning(own.getPruning(), run.continuesFrom().isPresent()));
+  }
+
+  private static String pruning(PruningPolicy pruning, boolean continues) {
+    return switch (pruning.getPolicy()) {
+      case RunDefinition.NO_PRUNING ->
+ continues ? "Nothing more is pruned." : "The network is not pruned.";
+      case PruneFl.NAME -> "PruneFL removes single weights while they train.";
+      case UnitPruning.NAME ->
+          "Pruning removes whole neurons and channels"
+              + (pruning.getTargetCost() == null
+                  ? "."
+                  : ", until about %.0f %% of the network is left."
+                      .formatted(100 * pruning.getTargetCost()));
+      default -> "The pruning policy is " + pruning.getPolicy() + ".";
+    };
   }
 
   /**

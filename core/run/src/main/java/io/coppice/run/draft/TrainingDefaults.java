@@ -166,7 +166,7 @@ public final class TrainingDefaults {
 
   private static Choice network(Dataset data) {
     if (data.height() == 1) {
-      return new Choice(NETWORK, areRows(data) ? "tabular" : "mlp", "it is a table");
+      return new Choice(NETWORK, areRows(data) ? "tabular" : "mlp", "the data are a table");
     }
     return fitsLenet(data)
         ? new Choice(NETWORK, "lenet5", "these are images")
@@ -210,20 +210,24 @@ public final class TrainingDefaults {
     return !isInFile && !isForeign && !isFixed && draft.text(choice.key()).isEmpty();
   }
 
-  /** Says which settings follow from the data or from {@code privacy.epsilon}, and why. */
+  /**
+   * Says which settings follow from the data or from {@code privacy.epsilon}, and why.
+   *
+   * @param out gets only warnings
+   */
   public static void explain(
-      List<Choice> choices, RunDraft draft, TrainingRun run, PrintWriter out) {
+      List<Choice> choices, RunDraft draft, TrainingRun run, PrintWriter out, PrintWriter details) {
     List<Choice> all = Stream.concat(choices.stream(), draft.lateChoices(run).stream()).toList();
-    explain("Chosen for this data; options change it", all, 25, out);
+    explain("Settings chosen for these data (change them with --set)", all, 25, details);
     explain(
-        "Follows from "
+        "Settings that follow from "
             + draft
                 .algorithm()
                 .filter(_ -> !draft.hasDifferentialPrivacy())
                 .orElse(Settings.EPSILON),
         draft.algorithmChoices(),
         29,
-        out);
+        details);
     PruningDefaults.tooShort(RunDefinition.of(run, 0)).ifPresent(out::println);
   }
 
@@ -231,7 +235,7 @@ public final class TrainingDefaults {
     if (!choices.isEmpty()) {
       out.printf("%n%s:%n", title);
       choices.forEach(
-          c -> out.printf("  %-" + width + "s %-7s %s%n", c.key(), c.value(), c.reason()));
+          c -> out.printf("  %-" + width + "s %-9s (%s)%n", c.key(), c.value(), c.reason()));
       out.println();
       out.flush();
     }

@@ -20,7 +20,7 @@ import java.util.Optional;
 public record Assessment(Level level, String text) {
 
   private static final String ADVICE =
-      " Check settings, data and partners: \"verified\" only means that the sums are right.";
+      " Check the settings and the partners' data. An audit only proves that the sums are right.";
 
   /** From good to bad. */
   public enum Level {
@@ -51,7 +51,7 @@ public record Assessment(Level level, String text) {
       return model;
     }
     String text =
-        "Skipped %s, far too long (round %s): somebody may send wrong updates. %s"
+        "Skipped %s with a far too large norm (round %s); somebody may be sending wrong updates. %s"
             .formatted(Figures.count(rounds.size(), "sum"), Figures.list(rounds, 5), model.text);
     return new Assessment(model.isWarning() ? model.level : Level.SKIPPED, text.strip());
   }
@@ -145,8 +145,8 @@ public record Assessment(Level level, String text) {
     }
     String kept =
         best.round() < 0
-            ? " The model that it began with stays the best."
-            : " Its best model is that after round " + best.round() + ".";
+            ? " The initial model stays the best."
+            : " Its best model is from round " + best.round() + ".";
 
     if (start.filter(last::isWorseThan).isPresent()) {
       return new Assessment(
@@ -167,7 +167,7 @@ public record Assessment(Level level, String text) {
   }
 
   private static String figures(MetricsSummary verdict) {
-    return " on %s: %s.".formatted(Figures.count(verdict.samples(), "test sample"), verdict);
+    return " on %s: %s.".formatted(Figures.count(verdict.samples(), "test sample"), verdict.withBaseline());
   }
 
   private static String fall(MetricsSummary from, MetricsSummary to) {

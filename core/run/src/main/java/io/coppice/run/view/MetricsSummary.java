@@ -115,18 +115,11 @@ public final class MetricsSummary {
               figures.add("F1 " + decimals(classes.f1(rare), 4) + " (" + name(rare) + ")");
             });
     classes.auc().ifPresent(auc -> figures.add("AUC " + decimals(auc, 4)));
-    int largest = classes.largest();
-    figures.add(
-        String.format(
-            "accuracy %s (always %s: %s)",
-            decimals(classes.accuracy(), 4), name(largest), decimals(classes.share(largest), 4)));
+    figures.add("accuracy " + decimals(classes.accuracy(), 4));
   }
 
   private void addNumbers(NumberMetrics numbers, List<String> figures) {
-    figures.add(
-        String.format(
-            "mean absolute error %s (always the mean: %s)",
-            inUnit(numbers.error()), inUnit(numbers.distance())));
+    figures.add("mean absolute error " + inUnit(numbers.error()));
     numbers.r2().ifPresent(r2 -> figures.add("R² " + decimals(r2, 4)));
   }
 
@@ -303,6 +296,19 @@ public final class MetricsSummary {
   @Override
   public String toString() {
     return String.join(", ", figures());
+  }
+
+  /** The same, and what a model that ignores its input would reach. */
+  public String withBaseline() {
+    return this
+        + switch (answers) {
+          case ClassMetrics classes ->
+              " (majority-class baseline: accuracy %s)"
+                  .formatted(decimals(classes.share(classes.largest()), 4));
+          case NumberMetrics numbers ->
+              " (always predicting the mean: error %s)".formatted(inUnit(numbers.distance()));
+          case null -> "";
+        };
   }
 
   /** Adds the figures of a curve. */

@@ -50,16 +50,16 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
         limits.add("Records that the first weights were trained on are not protected.");
       } else if (from.isPresent() && !others.containsKey(from.get().getRun())) {
         limits.add(
-            "Run %s came before, and is not counted: it is not here."
+            "The earlier run %s is not counted, because it is not in this log."
                 .formatted(from.get().getRun()));
       }
       one = from.map(earlier -> others.remove(earlier.getRun())).orElse(null);
     }
     if (hasHistograms) {
-      limits.addFirst("It includes the histograms before training.");
+      limits.addFirst("This includes the statistics before training.");
     }
     if (counted.size() > 1) {
-      limits.addFirst("That is for these runs together: " + Figures.list(counted, 12) + ".");
+      limits.addFirst("This holds for these runs together: " + Figures.list(counted, 12) + ".");
     }
     if (!bare.isEmpty()) {
       limits.addFirst("Records of " + Figures.list(bare, 12) + " are not protected.");
@@ -67,8 +67,8 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
     limits.add(
         "Not covered: other runs on the same records, test data, and "
             + (hasHistograms || run.countsRawValues()
-                ? "the operator's table, which gave the words and first knots."
-                : "the means, words and class shares in the definition."));
+                ? "the operator's own table, which supplied the categories and value ranges."
+                : "the means, categories and class shares in the definition."));
     return new PrivacyGuarantee(muSquared, limits);
   }
 
@@ -80,16 +80,16 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
   /** Sentences about its model. */
   public List<String> ofModel() {
     return lines(
-        "Trained with differential privacy for single records: epsilon %s, delta 1e-5, one honest"
-            + " keeper assumed.");
+        "Trained with differential privacy for single records: epsilon %s, delta 1e-5, provided that"
+            + " one keeper was honest.");
   }
 
   private List<String> lines(String start) {
     String first =
         start.formatted(GaussianAccountant.epsilonText(muSquared))
-            + " Was a record used? An attacker who knows all other data guesses right at most "
+            + " An attacker who knows all other data, and guesses whether a record was used, is right at most "
             + (int) Math.ceil(100 * GaussianAccountant.rightGuesses(muSquared))
-            + " % of the time. Chance is 50 %.";
+            + " % of the time (chance: 50 %).";
     return muSquared == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
   }
 }

@@ -84,11 +84,7 @@ public record RunStatus(
       return "waits for its keepers to unblind round " + round;
     }
     return round >= 0
-        ? "%s round %d of %d"
-            .formatted(
-                run.run().algorithm().trainsNetwork() ? "trains" : "sums",
-                round,
-                run.run().lastRound())
+        ? (run.run().algorithm().trainsNetwork() ? "trains round " : "sums round ") + round
         : "prunes its first model" + run.initialPruning().map(RunStatus::text).orElse("");
   }
 
@@ -161,6 +157,13 @@ public record RunStatus(
         : "";
   }
 
+  /** Whether a run waits only because its agents have had no time to join. */
+  public static boolean isYoung(RunView run) {
+    return run.standing() == RunView.Standing.WAITING
+        && run.absent().isEmpty()
+        && Instant.now().isBefore(run.run().definition().getCreatedAt().plus(TIME_TO_JOIN));
+  }
+
   /** Whether a private run cannot continue without somebody who is missing or late. */
   public static boolean isHeldUp(RunView run) {
     return switch (run.standing()) {
@@ -182,7 +185,7 @@ public record RunStatus(
           run.run().keepers().contains(name) ? Set.of(name) : run.run().partnersOf(List.of(name)));
     }
     String waits =
-        "It waits for %s; ask them to look at their 'coppice join'. "
+        "It waits for %s; ask them to check the output of their 'coppice join'. "
             .formatted(Figures.list(late, NAMED_AT_MOST));
     if (!run.run().mayLackKeepers()
         && run.run().partners().size() - late.size() < Settings.LEAST_PARTNERS) {
@@ -205,7 +208,7 @@ public record RunStatus(
             ? Optional.of(own.id())
             : own.continuesFrom().map(EarlierRound::getRun);
     return waits
-        + "To go on without them, %srun 'coppice run finish %s' and 'coppice invite --withdraw %s'. Then start a new run%s; the other owners must agree to it."
+        + "To continue without them, %srun 'coppice run finish %s' and 'coppice invite --withdraw %s'. Then start a new run%s; the other owners must agree to it."
             .formatted(
                 own.countsRawValues()
                     ? "end the command that waits for these statistics, and "

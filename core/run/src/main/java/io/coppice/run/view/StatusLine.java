@@ -37,13 +37,13 @@ public record StatusLine(String label, String text) {
               .collect(Collectors.joining(", "));
       lines.add(new StatusLine("rejections", reasons));
     }
-    run.spent().ifPresent(spent -> lines.add(new StatusLine("records", spent)));
+    run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
     run.mask()
         .filter(_ -> run.run().algorithm().trainsNetwork())
         .ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
     run.newestVerdict().ifPresent(verdict -> add(verdict, lines));
     run.newestClosedRound()
-        .ifPresent(last -> lines.add(new StatusLine("a round", text(run, last))));
+        .ifPresent(last -> lines.add(new StatusLine("per round", text(run, last))));
     return lines;
   }
 
@@ -58,15 +58,14 @@ public record StatusLine(String label, String text) {
 
   private static void add(MetricsSummary verdict, List<StatusLine> lines) {
     String when = verdict.round() < 0 ? "before round 0" : "after round " + verdict.round();
-    lines.add(new StatusLine("evaluated", when + ": " + verdict));
+    lines.add(new StatusLine("evaluated", when + ": " + verdict.withBaseline()));
     verdict.recall().ifPresent(recall -> lines.add(new StatusLine("recall", recall)));
   }
 
   private static String text(RunView run, RoundProgress last) {
-    return "%s s lately, %s s by the cost model; %s from %s, %s up, %s down"
+    return "%s s; %s from %s, %s up, %s down"
         .formatted(
             decimals(TimeLeft.recentSecondsPerRound(run), 2),
-            decimals(last.estimatedSeconds(), 2),
             count(last.contributors(), "update"),
             Figures.count(run.agents().size(), "agent"),
             bytes(last.bytesUp()),

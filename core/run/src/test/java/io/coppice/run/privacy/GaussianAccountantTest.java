@@ -224,6 +224,6 @@ class GaussianAccountantTest {
         .contains(
             "(epsilon 8, delta 1e-5)",
             "at most 80 % of the time",
-            "Run t-2 came before, and is not counted");
+            "The earlier run t-2 is not counted");
   }
 }

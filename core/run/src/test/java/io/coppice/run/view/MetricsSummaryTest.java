@@ -63,7 +63,7 @@ class MetricsSummaryTest {
   @Test
   void accuracyStandsBesideTheLargestClass() {
     MetricsSummary verdict = new MetricsSummary(CLASSES, evaluated(CLASSES, EVEN));
-    assertThat(verdict).hasToString("accuracy 0.9100 (always dog: 0.4000), loss 0.2500");
+    assertThat(verdict.withBaseline()).isEqualTo("accuracy 0.9100, loss 0.2500 (majority-class baseline: accuracy 0.4000)");
     assertThat(verdict.recall()).contains("90 % of cat, 85 % of dog, 100 % of gnu");
     assertThat(verdict.scoreName()).isEqualTo("accuracy");
     assertThat(json(verdict).at("/largestClassShare").asDouble()).isEqualTo(0.4);
@@ -74,8 +74,7 @@ class MetricsSummaryTest {
     MetricsSummary verdict = new MetricsSummary(CLASSES, evaluated(CLASSES, UNEVEN));
     assertThat(verdict)
         .hasToString(
-            "balanced accuracy 0.8246, F1 0.6667 (gnu), accuracy 0.9800 (always cat: 0.6000),"
-                + " loss 0.2500");
+            "balanced accuracy 0.8246, F1 0.6667 (gnu), accuracy 0.9800, loss 0.2500");
     assertThat(verdict.scoreName()).isEqualTo("balanced accuracy");
     ObjectNode json = json(verdict);
     assertThat(json.get("score")).isEqualTo(json.get("balancedAccuracy"));
@@ -112,10 +111,10 @@ class MetricsSummaryTest {
                 .setTargetDeviation(118_000.0)
                 .setTargetUnit("EUR"));
     MetricsSummary verdict = new MetricsSummary(prices, evaluated(prices, NUMBERS));
-    assertThat(verdict)
-        .hasToString(
-            "mean absolute error 16,428 EUR (always the mean: 92,552 EUR), R² 0.9600, loss"
-                + " 0.2500");
+    assertThat(verdict.withBaseline())
+        .isEqualTo(
+            "mean absolute error 16,428 EUR, R² 0.9600, loss 0.2500"
+                + " (always predicting the mean: error 92,552 EUR)");
     assertThat(verdict.recall()).isEmpty();
     assertThat(json(verdict).has("accuracy")).isFalse();
     assertThat(json(verdict).get("unit").asText()).isEqualTo("EUR");
@@ -130,7 +129,7 @@ class MetricsSummaryTest {
         .contains("90 % of 0, 85 % of 1, 100 % of 2");
     assertThat(new MetricsSummary(run, evaluated(run, NUMBERS)))
         .hasToString(
-            "mean absolute error 16,428 (always the mean: 92,552), R² 0.9600, loss 0.2500");
+            "mean absolute error 16,428, R² 0.9600, loss 0.2500");
     assertThat(json(new MetricsSummary(run, evaluated(run, NUMBERS))).get("unit").asText())
         .isEmpty();
     RoundEvaluated onlyLoss =

@@ -308,7 +308,7 @@ class RunViewTest {
     }
 
     assertThat(Assessment.of(view).line().orElseThrow())
-        .startsWith("Warning: Skipped 1 sum, far too long (round 1)");
+        .startsWith("Warning: Skipped 1 sum with a far too large norm (round 1)");
   }
 
   @Test
