@@ -74,6 +74,7 @@ public final class Coppice implements Callable<Integer> {
     if (System.getProperty("logback.configurationFile") == null) {
       LogFile.start(args.length > 0 && PROGRAMS.contains(args[0]));
     }
+    loadVectorApi();
     try {
       System.exit(newCommandLine(args).execute(args));
     } catch (NoClassDefFoundError e) {
@@ -83,6 +84,21 @@ public final class Coppice implements Callable<Integer> {
               + " through a relay: take the archive coppice-VERSION-PLATFORM.tar.gz.%n",
           args[0]);
       System.exit(Subcommand.FAILED);
+    }
+  }
+
+  /** Loads the incubating module without Java's warning, if the launcher allows that. */
+  private static void loadVectorApi() {
+    if (Object.class.getModule().isExported("jdk.internal.module", Coppice.class.getModule())) {
+      try {
+        Class.forName("jdk.internal.module.Modules")
+            .getMethod("loadModule", String.class)
+            .invoke(null, "jdk.incubator.vector");
+      } catch (ReflectiveOperationException e) {
+        System.err.println(
+            "Warning: Models run several times slower, because Java's Vector API is not loaded."
+                + " Set COPPICE_JAVA_OPTS=--add-modules=jdk.incubator.vector.");
+      }
     }
   }
 

@@ -12,9 +12,19 @@ final class KernelsHolder {
 
   private KernelsHolder() {}
 
+  /** The module need not be in the boot layer: the command loads it later. */
+  private static boolean hasVectorApi() {
+    try {
+      Class.forName("jdk.incubator.vector.FloatVector", false, Kernels.class.getClassLoader());
+      return true;
+    } catch (ClassNotFoundException e) {
+      return false;
+    }
+  }
+
   private static Kernels choose() {
     // Without the optimising compiler, the Vector API is far slower than plain loops.
-    if (ModuleLayer.boot().findModule("jdk.incubator.vector").isPresent()
+    if (hasVectorApi()
         && !System.getProperty("java.vm.info", "").contains("emulated-client")) {
       Kernels kernels = new VectorKernels();
       LOG.info("Kernels: {}.", kernels.description());
