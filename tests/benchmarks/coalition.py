@@ -11,6 +11,8 @@ from meters import ThinLink, free_port, kafka_requests
 
 ROUNDS = 50
 WARM_ROUND = 10
+TARGET = 0.95  # accuracy on the digits
+IMAGE_LINK = 10e6  # bits per second
 CONV2 = "--model conv2 --learning-rate 0.05 --set model.loss=bce".split()  # it diverges with the usual steps
 SCORE = r"^round (\d+).*?(?:accuracy|R²|AUC) (-?\d\.\d+)"
 
@@ -105,7 +107,26 @@ def thin_table(trial, table, options):
 
 
 def thin_images(trial, options):
-    return race(trial, [trial.digits_of(name) for name in PARTNERS], DIGITS, 10e6, 0.95, *CONV2, *options)
+    return race(trial, [trial.digits_of(name) for name in PARTNERS], DIGITS, IMAGE_LINK, TARGET, *CONV2, *options)
+
+
+def curve(seed, is_enough, *options):
+    """Seconds and accuracy of each round of 'thin-images', until they are enough."""
+    with Trial(None, seed, ROUNDS) as trial:
+        found(trial, OURS, [trial.digits_of(name) for name in PARTNERS], DIGITS, IMAGE_LINK)
+        run = start_run(trial, OURS, *CONV2, "--set", "evaluation.every=1", *options)
+
+        def points():
+            return [(seconds, float(match[2])) for seconds, match in run.printed(SCORE)]
+
+        run.wait_until(lambda: len(points()) == ROUNDS or any(is_enough(*it) for it in points()), "did not finish")
+        return points()
+
+
+def curves(seed):
+    """The unpruned run until it reaches the target, and the pruned one for as long."""
+    dense = curve(seed, lambda _, accuracy: accuracy >= TARGET, "--pruning", "none")
+    return {"unpruned": dense, "pruned while it trains": curve(seed, lambda seconds, _: seconds >= dense[-1][0])}
 
 
 def compare(name, other, table, seeds):

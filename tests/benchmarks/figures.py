@@ -1,9 +1,9 @@
-"""Repeats the figures of the README, and draws its picture.
+"""Repeats the figures of the README, and draws its plots.
 
     python3 tests/benchmarks/figures.py DATA RESULTS [--flower PYTHON]
 
 docs/results.md says what DATA holds, and what is compared. RESULTS gets results.md and the
-picture. It keeps the reports of finished demos, so the same command resumes.
+plots. It keeps the reports of finished demos, so the same command resumes.
 Needs pandas, scikit-learn, lightgbm and matplotlib.
 """
 
@@ -27,20 +27,26 @@ from sklearn.metrics import roc_auc_score
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
+import coalition
+
 HERE = Path(__file__).resolve().parent
 PARTS = ("train", "test")
 LEAST_PRIVATE = 50  # samples of a site in a private run
 PHOTO_SITES = 10
 DIRICHLET = 0.5
 THEMES = {
-    "light": {"text": "#1f2328", "alone": "#afb8c1", "together": "#2d7d46", "pooled": "#7aa5d6"},
-    "dark": {"text": "#e6edf3", "alone": "#636c76", "together": "#56c271", "pooled": "#4f7cb0"},
+    "light": {"text": "#1f2328", "alone": "#8c959f", "noise": "#bf8700", "together": "#2d7d46",
+              "pooled": "#7aa5d6"},
+    "dark": {"text": "#e6edf3", "alone": "#7d8590", "noise": "#e3b341", "together": "#56c271",
+             "pooled": "#4f7cb0"},
 }
 LEGEND = {
     "alone": "each site alone",
-    "together": "together with Coppice: private, pruned, default settings",
-    "pooled": "all data pooled in one place",
+    "noise": "together, with differential privacy",
+    "together": "together, without noise",
+    "pooled": "all data pooled",
 }
+USUAL_EPSILON = 3.5  # what 'run start' chooses with the partners' default answers
 MARGIN = 0.01  # scores that differ by less count as equal
 
 
@@ -141,7 +147,10 @@ def table(source, work, seed, coppice):
     noisy = demo(coppice, data, work / f"seed-{seed}.json", "--epsilon", 8, "--seed", seed)
     report = {**noisy["withoutNoise"], "withNoise": noisy}
     sites = site_scores(report)
-    sites["with noise"] = site_scores(noisy).common
+    sites["epsilon 8"] = site_scores(noisy).common
+    usual = demo(
+        coppice, data, work / f"usual-{seed}.json", "--epsilon", USUAL_EPSILON, "--seed", seed)
+    sites["noise"] = site_scores(usual).common
     # The site's name helps where sites differ, but trees can also overfit to it.
     for with_site in (False, True):
         peers = Peers(data, report["settings"], seed, with_site)
@@ -203,12 +212,14 @@ def summarise(name, runs):
     title = f"{name}, {every.metric.iloc[0]}"
     print(title, sites.round(3).to_string(), "", sep="\n")
     scores = pd.DataFrame(
-        {"alone": means[alone], "together": means.together, "pooled": means[pooled]})
+        {"alone": means[alone], "noise": means.get("noise", np.nan), "together": means.together,
+         "pooled": means[pooled]})
     return scores, {
         "data": title,
         "alone": f"{spread(scores.alone)}, {alone.split()[1]}",
         "common model": spread(means.common),
-        "with epsilon 8": spread(means["with noise"]) if "with noise" in means else "",
+        "with epsilon 8": spread(means["epsilon 8"]) if "noise" in means else "",
+        f"with epsilon {USUAL_EPSILON}": spread(means.noise) if "noise" in means else "",
         "together": spread(scores.together),
         "pooled": f"{spread(scores.pooled)}, {pooled.split()[1]}",
         "gain / tie / loss": " / ".join(
@@ -241,30 +252,73 @@ def costs(name, reports):
         "ONNX file": f"{np.mean([report['onnxBytes'] for report in reports]) / 1e3:,.0f} kB"}
 
 
-def draw(scores, colours, file):
-    """Three points for each set, with the range of the seeds."""
-    plt.rcParams.update({"font.size": 10, "text.color": colours["text"], "svg.hashsalt": "fixed"})
+def new_plot(colours):
+    plt.rcParams.update({
+        "font.size": 10, "text.color": colours["text"], "axes.labelcolor": colours["text"],
+        "svg.hashsalt": "fixed"})
     figure, axes = plt.subplots(figsize=(9.2, 2.9), layout="constrained")
+    axes.tick_params(length=0, labelcolor=colours["text"])
+    axes.grid(axis="y", color=colours["alone"], alpha=0.25)
+    axes.spines[:].set_visible(False)
+    return figure, axes
+
+
+def save(figure, file):
+    figure.legend(loc="outside upper center", ncols=4, frameon=False, handletextpad=0.4)
+    figure.savefig(file, transparent=True, metadata={"Date": None})
+
+
+def race(report, seed):
+    """Seconds and accuracies of each round of a coalition on a thin link, pruned and unpruned."""
+    if not report.exists():
+        print("Timing a coalition on a thin link; leave the machine alone ...", flush=True)
+        report.write_text(json.dumps(coalition.curves(seed)))
+    return json.loads(report.read_text())
+
+
+def first_at_target(curve):
+    return next((point for point in curve if point[1] >= coalition.TARGET), None)
+
+
+def draw_race(curves, colours, file):
+    figure, axes = new_plot(colours)
+    for (name, curve), colour in zip(curves.items(), (colours["alone"], colours["together"])):
+        seconds, accuracies = np.transpose(curve)
+        axes.plot(seconds / 60, accuracies, ".-", color=colour, linewidth=2, label=name)
+        if reached := first_at_target(curve):
+            axes.annotate(
+                f"{coalition.TARGET} after {reached[0] / 60:.1f} min", (reached[0] / 60, reached[1]),
+                (0, -38), textcoords="offset points", ha="center", color=colour, weight="bold",
+                arrowprops={"arrowstyle": "-", "color": colour})
+    axes.axhline(coalition.TARGET, color=colours["alone"], linestyle=":", linewidth=1)
+    axes.set(
+        xlim=(0, None), ylim=(None, 1), ylabel="test accuracy",
+        xlabel="minutes since the run was started; each dot is a round")
+    save(figure, file)
+
+
+def draw(scores, colours, file):
+    """Up to four points for each set, with the range of the seeds."""
+    figure, axes = new_plot(colours)
     for place, seeds in enumerate(scores.values()):
-        xs = place + np.array([-0.29, 0, 0.29])
-        axes.plot(xs, seeds.mean(), color=colours["alone"], linewidth=1)
-        for x, kind, marker in zip(xs, LEGEND, "soD"):
-            values, ours = seeds[kind], kind == "together"
+        xs = place + np.array([-0.33, -0.11, 0.11, 0.33])
+        known = seeds.mean().notna().to_numpy()
+        axes.plot(xs[known], seeds.mean()[known], color=colours["alone"], linewidth=1)
+        for x, kind, marker in zip(xs, LEGEND, "sooD"):
+            values, ours = seeds[kind], kind in ("noise", "together")
+            if values.isna().all():
+                continue
             axes.vlines(x, values.min(), values.max(), color=colours[kind])
             axes.plot(
                 x, values.mean(), marker, color=colours[kind], markersize=10 if ours else 7,
                 label=None if place else LEGEND[kind])
             axes.annotate(
                 f"{values.mean():.2f}", (x, values.max()), (0, 8), textcoords="offset points",
-                ha="center", weight="bold" if ours else "normal")
+                ha="center", size=8.5, weight="bold" if ours else "normal")
     axes.set_xticks(range(len(scores)), scores)
-    axes.set_ylabel("on a site's own test data", color=colours["text"])
-    axes.tick_params(length=0, labelcolor=colours["text"])
-    axes.margins(x=0.04, y=0.15)
-    axes.grid(axis="y", color=colours["alone"], alpha=0.25)
-    axes.spines[:].set_visible(False)
-    figure.legend(loc="outside upper center", ncols=3, frameon=False, handletextpad=0.1)
-    figure.savefig(file, transparent=True, metadata={"Date": None})
+    axes.set_ylabel("score on a site's test data")
+    axes.margins(x=0.02, y=0.15)
+    save(figure, file)
 
 
 def flower(trial, python, seeds):
@@ -290,7 +344,7 @@ def main():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("results", type=Path)
-    parser.add_argument("--sets", nargs="+", help="names of tables and photos; default: all")
+    parser.add_argument("--sets", nargs="+", help="names of tables and photos; default: all, and the thin link")
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3], help="default: 1 2 3")
     parser.add_argument("--flower", metavar="PYTHON", help="a Python with Flower and PyTorch")
     parser.add_argument("--coppice", default=HERE.parents[1] / "coppice", help="another build")
@@ -314,15 +368,18 @@ def main():
         prices.append(costs(name, reports))
         if measure is table:
             prices.append(costs(f"{name}, epsilon 8", [one["withNoise"] for one in reports]))
+    tables = [markdown(gains), markdown(prices)]
+    curves = {} if options.sets else race(options.results / "race.json", options.seeds[0])
     for theme, colours in THEMES.items():
         draw(scores, colours, options.results / f"results-{theme}.svg")
-    tables = [markdown(gains), markdown(prices)]
+        if curves:
+            draw_race(curves, colours, options.results / f"race-{theme}.svg")
     if options.flower:
         tables += [flower(it, options.flower, options.seeds) for it in ("laptop", "coalition")]
     else:
         tables.append("Flower is left out; --flower adds it.\n")
     (options.results / "results.md").write_text("\n".join(tables), encoding="utf-8")
-    print(*tables, f"These tables and the picture are in {options.results}.", sep="\n")
+    print(*tables, f"These tables and the plots are in {options.results}.", sep="\n")
 
 
 if __name__ == "__main__":
