@@ -39,7 +39,7 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
    *     http.connect.timeout.ms} (5 s) and {@code http.read.timeout.ms} (10 s)
    */
   public ConfluentSchemaRegistry(String url, Map<String, ?> properties) {
-    this.url = url;
+    this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
     settings.putAll(properties);
     this.client = new CachedSchemaRegistryClient(url, CACHED_SCHEMAS, settings);

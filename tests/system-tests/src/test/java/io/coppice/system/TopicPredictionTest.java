@@ -261,12 +261,12 @@ class TopicPredictionTest {
         .write(
             new GenericRecordBuilder(schema).set("crp", 8.0).set("oxygen", "mask").build(),
             EncoderFactory.get().directBinaryEncoder(value, null));
-    IntStream.range(0, 10).forEach(_ -> send("avro", null, value.toByteArray()));
+    send("avro", null, value.toByteArray());
     producer.flush();
 
     Command mistaken = predict("avro", "--http-port 0");
     assertThat(mistaken.exitCode()).isEqualTo(2);
-    assertThat(mistaken.output()).contains("needs schema.registry.url", "Nothing was committed");
+    assertThat(mistaken.output()).contains("needs schema.registry.url", "No record is lost");
 
     send("avro", null, new byte[] {0, 0, 0, 77, 77, 2});
     send("avro", null, ByteBuffer.allocate(6).putInt(1, id).put(5, (byte) 2).array());
@@ -277,16 +277,17 @@ class TopicPredictionTest {
         "{\"crp\":12,\"oxygen\":\"mask\",\"note\":\"%s\"}".formatted("é".repeat(400_000)));
     int port = new FreePorts().next();
     Files.writeString(
-        partner.file("own.properties"), "schema.registry.url=http://127.0.0.1:" + port);
+        partner.file("own.properties"), "schema.registry.url=http://ann:secret@127.0.0.1:" + port);
     predict("avro", "--http-port 0 --kafka-config own.properties").await("Answers are paused");
     try (var _ = registry(port, id, schema)) {
-      awaitAnswers(14);
+      awaitAnswers(5);
     }
 
     assertThat(column("predicted"))
         .startsWith("well")
         .endsWith("well", "null", "null", "null", "ill");
-    assertThat(column("warning").subList(10, 13))
+    assertThat(partner.output()).doesNotContain("secret");
+    assertThat(column("warning").subList(1, 4))
         .containsExactly(
             "is not an Avro record of the registry's schema 19789",
             "is not an Avro record of the registry's schema " + id,

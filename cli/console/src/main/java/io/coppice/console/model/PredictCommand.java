@@ -366,7 +366,7 @@ public final class PredictCommand extends Subcommand {
     RecordPredictor records = records(model, path.toAbsolutePath().getParent(), path.toString());
     try (InputStream start = new BufferedInputStream(DataFiles.open(path));
         InputStream in = new BufferedInputStream(DataFiles.open(path))) {
-      if (!new PipePrediction(records, start).fitsModel()) {
+      if (!new PipePrediction(records, start).hasBadRecords()) {
         return false;
       }
       write(target -> new PipePrediction(records, in).run(target, json, false, () -> false));

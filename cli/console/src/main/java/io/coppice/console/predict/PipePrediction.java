@@ -1,5 +1,6 @@
 package io.coppice.console.predict;
 
+import io.coppice.learning.data.table.Row;
 import io.coppice.console.predict.RecordPredictor.Answer;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.RowWindows;
@@ -23,6 +24,8 @@ public final class PipePrediction {
 
   /** After so many broken lines at the start, the input is in another format. */
   private static final int MOST_BROKEN = 100;
+
+  private static final Optional<String> NO_KEY = Optional.of("");
 
   private final RecordPredictor predictor;
   private final TextRecords records;
@@ -50,26 +53,27 @@ public final class PipePrediction {
     return isDocument;
   }
 
-  /** Whether the first readable line has most of the model's columns. It consumes the input. */
-  public boolean fitsModel() throws IOException {
+  /**
+   * Whether the input has the model's columns, but also broken or incomplete records, or no record
+   * at all. It consumes the input.
+   */
+  public boolean hasBadRecords() throws IOException {
     if (isDocument()) {
       return false;
     }
-    int broken = 0;
-    for (byte[] line; broken < MOST_BROKEN && (line = nextLine()) != null; ) {
+    long good = 0;
+    long bad = 0;
+    for (byte[] line; (good > 0 || bad < MOST_BROKEN) && (line = nextLine()) != null; ) {
       try {
-        Map<String, Object> fields = records.parse(line).orElseGet(records::header);
-        if (!fields.isEmpty()) {
-          int absent = predictor.reader.read(fields).absent().size();
-          return records.header().isEmpty()
-              ? 2 * absent <= predictor.current.data().columns().size()
-              : absent == 0;
-        }
+        Optional<Row> row = records.parse(line).map(predictor.reader::read);
+        good += row.filter(own -> own.absent().size() <= own.cells().size()).isPresent() ? 1 : 0;
+        bad += row.filter(own -> !own.absent().isEmpty()).isPresent() ? 1 : 0;
       } catch (DataFormatException e) {
-        broken++;
+        bad++;
       }
     }
-    return broken == 0;
+    return (good > 0) == (bad > 0)
+        && (!records.hasHeader() || predictor.reader.read(records.header()).absent().isEmpty());
   }
 
   /**
@@ -138,7 +142,7 @@ public final class PipePrediction {
       throw UserError.badInput("--data: %s", predictor.advice(records.header()));
     }
     Map<String, Object> copied = new LinkedHashMap<>(header.others());
-    predictor.newWindows().namesIn(records.header()).forEach(name -> copied.put(name, null));
+    predictor.newWindows().namesIn(records.header(), NO_KEY).forEach(name -> copied.put(name, null));
     return new Answer(copied, Answer.broken("").prediction(), false);
   }
 
@@ -147,7 +151,7 @@ public final class PipePrediction {
       return Optional.of(Answer.broken("is longer than 1 MB"));
     }
     try {
-      return records.parse(line).map(fields -> predictor.answer(fields, windows, "", number));
+      return records.parse(line).map(fields -> predictor.answer(fields, windows, NO_KEY, number));
     } catch (DataFormatException e) {
       return Optional.of(Answer.broken(e.getMessage()));
     }

@@ -28,6 +28,11 @@ public final class RecordPredictor {
     static Answer broken(String reason) {
       return new Answer(Map.of(), Prediction.none(reason), true);
     }
+
+    /** Whether it has fields, but none that the model reads. */
+    boolean isForeign() {
+      return isBroken && !copied.isEmpty();
+    }
   }
 
   final CurrentModel current;
@@ -62,11 +67,11 @@ public final class RecordPredictor {
   }
 
   /**
-   * @param key tells the record's time series, unless a field does
+   * @param key as in {@link RowWindows#add}
    * @param position in the stream
    * @throws DataFormatException with a phrase about the record, if it does not fit the model
    */
-  Answer answer(Map<String, Object> fields, RowWindows windows, String key, long position) {
+  Answer answer(Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
     Row row = reader.read(fields);
     if (!row.absent().isEmpty() && told.add("absent")) {
       err.println("Warning: " + advice(fields));
@@ -77,14 +82,15 @@ public final class RecordPredictor {
     watchDrift(row);
     List<Row> window = windows.add(row, fields, key, position);
     int length = current.model().window();
-    windows.names().forEach(name -> row.others().put(name, fields.get(name)));
+    List<String> names = windows.namesIn(fields, key);
+    names.forEach(name -> row.others().put(name, fields.get(name)));
     if (length > 1 && told.add("series")) {
       err.printf(
           "Each window has %d rows %s. To change that, write 'together: COLUMN' in data.yaml.%n",
           length,
-          windows.names().isEmpty()
-              ? "that follow each other" + (key.isEmpty() ? "" : " under the same key")
-              : "of one " + String.join(" and ", windows.names()));
+          names.isEmpty()
+              ? "that follow each other" + (key.orElse("").isEmpty() ? "" : " under the same key")
+              : "of one " + String.join(" and ", names));
     }
     return new Answer(
         row.others(),

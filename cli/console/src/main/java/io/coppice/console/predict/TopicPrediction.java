@@ -64,7 +64,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   /** To rebuild its windows, a partition's new owner reads at most so many old records. */
   private static final long MOST_REPLAYED = 100_000;
 
-  /** If a topic starts with so many unreadable records, an option is wrong. */
+  /** If a topic starts with so many records in another format, an option is wrong. */
   private static final int SUSPICIOUS = 10;
 
   /** An answer that the brokers refuse would stop all others. */
@@ -86,7 +86,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private final Map<Integer, GenericDatumReader<GenericRecord>> schemas = new HashMap<>();
   private final Map<TopicPartition, Partition> owned = new HashMap<>();
   private KafkaConsumer<byte[], byte[]> consumer;
+  private int inputPartitions;
   private int outputPartitions;
+  private int withoutRegistry;
+  private boolean hasRead;
   private boolean hasCommits;
 
   /**
@@ -119,11 +122,11 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
    */
   public void run(StopSignal stop) throws Exception {
     predictor.counts.setFault(Optional.of("Connecting to " + input.brokers() + "."));
-    int partitions =
+    inputPartitions =
         stop.untilThere(predictor.err, () -> input.partitions(Optional.empty(), predictor.err));
     outputPartitions =
         stop.untilThere(
-            predictor.err, () -> output.partitions(Optional.of(partitions), predictor.err));
+            predictor.err, () -> output.partitions(Optional.of(inputPartitions), predictor.err));
     predictor.counts.setFault(Optional.empty());
     predictor.err.printf(
         "Answering the topic %s in %s, as a member of the consumer group %s. Ctrl-C ends it.%n",
@@ -229,10 +232,19 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       boolean replays = commit != null && commit.metadata().matches("\\d{1,18}");
       owned.put(partition, new Partition(predictor.newWindows(), replays ? commit.offset() : 0));
       hasCommits |= commit != null;
-      if (replays) {
-        consumer.seek(partition, Math.min(commit.offset(), Long.parseLong(commit.metadata())));
+      if (replays) { // retention may have deleted that row
+        long first = consumer.beginningOffsets(List.of(partition)).get(partition);
+        consumer.seek(
+            partition,
+            Math.min(commit.offset(), Math.max(first, Long.parseLong(commit.metadata()))));
+      } else if (commit == null && skipsOldRecords()) { // a retry must not skip further ones
+        consumer.commitSync(Map.of(partition, new OffsetAndMetadata(consumer.position(partition))));
       }
     }
+  }
+
+  private boolean skipsOldRecords() {
+    return !input.config().kafka().getOrDefault("auto.offset.reset", "earliest").equals("earliest");
   }
 
   @Override
@@ -263,7 +275,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     }
     if (!hasCommits
         && answers.size() >= SUSPICIOUS
-        && answers.stream().allMatch(Answer::isBroken)) {
+        && answers.stream().allMatch(Answer::isForeign)) {
       throw UserError.badInput(
           "None of the first %d records of %s can be used: the first %s. Nothing was committed. To"
               + " skip old records, write auto.offset.reset=latest in the file of --kafka-config.",
@@ -289,12 +301,14 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       if (window == 0) {
         return new Answer(Map.of(), predictor.current.model().predict(value), false);
       }
-      String key = window == 1 || record.key() == null ? "" : Arrays.toString(record.key());
-      return predictor.answer(
-          value[0] == 0 && value.length >= HEADER ? avro(value) : TextRecords.json(value),
-          windows,
-          key,
-          record.offset());
+      Map<String, Object> fields =
+          value[0] == 0 && value.length >= HEADER ? avro(value) : TextRecords.json(value);
+      hasRead = true;
+      Optional<String> key =
+          record.key() == null
+              ? Optional.of("").filter(_ -> inputPartitions == 1)
+              : Optional.of(window == 1 ? "" : Arrays.toString(record.key()));
+      return predictor.answer(fields, windows, key, record.offset());
     } catch (DataFormatException e) {
       predictor.tellOnce(
           "broken",
@@ -306,8 +320,11 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
 
   private Map<String, Object> avro(byte[] value) {
     if (registry.isEmpty()) {
-      throw new DataFormatException(
-          "looks like Avro, which needs schema.registry.url in the file of --kafka-config");
+      String why = "looks like Avro, which needs schema.registry.url in the file of --kafka-config";
+      if (!hasRead && (!hasCommits || ++withoutRegistry >= SUSPICIOUS)) {
+        throw UserError.badInput("The topic %s %s. No record is lost.", input.name(), why);
+      }
+      throw new DataFormatException(why);
     }
     int id = ByteBuffer.wrap(value).getInt(1);
     try {

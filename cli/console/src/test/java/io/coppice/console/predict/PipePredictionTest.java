@@ -166,6 +166,41 @@ class PipePredictionTest {
   }
 
   @Test
+  void aRecordThatDoesNotNameItsMachineJoinsNoWindow() throws IOException {
+    Stays.write(model, "any", 2, -1, 1);
+    Files.writeString(
+        directory.resolve("data.yaml"),
+        "together: line\ncolumns: {after.crp: crp, after.oxygen: oxygen}");
+    String event = "{\"after\":{%s\"crp\":12,\"oxygen\":\"mask\"}}\n";
+    String ofA = event.formatted("\"Line\":\"A\",");
+
+    assertThat(pipe(event.formatted("") + ofA + ofA.replace("A", "B") + ofA))
+        .satisfiesExactly(
+            _ -> {},
+            line -> assertThat(line).endsWith("has no field line"),
+            line -> assertThat(line).contains("only 1 of 2"),
+            line -> assertThat(line).contains("only 1 of 2"),
+            line -> assertThat(line).startsWith("4,A,ill,0.5000"));
+  }
+
+  @Test
+  void aMistakeInDataYamlIsNoBrokenRecord() throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), "together: machin");
+    CommandRun run = predict("a.csv", "machine,crp,oxygen\nA,12,mask\n");
+    assertThat(run.exitCode()).isEqualTo(2);
+    assertThat(run.err()).contains("machin,");
+  }
+
+  @Test
+  void aShortLineIsMarkedAndConnectsEnvelopeIsOpened() throws IOException {
+    String table = "crp,oxygen\n12,mask\n12\n";
+    assertThat(predict("a.csv", table).out()).contains("has fewer cells than the header");
+    assertThat(pipe(table).getLast()).endsWith("has no field oxygen");
+    assertThat(pipe("{\"schema\":{},\"payload\":" + HIGH.strip() + "}"))
+        .endsWith("1,7,ill,0.7311,0.2689,");
+  }
+
+  @Test
   void oneBrokenRecordOfAFileStopsNoOther() throws IOException {
     CommandRun events = predict("a.jsonl", "nonsense\n" + HIGH + "{\"id\":8,\n[1]\n" + HIGH);
     assertThat(events.out().lines())

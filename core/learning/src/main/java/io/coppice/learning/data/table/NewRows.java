@@ -76,7 +76,10 @@ public final class NewRows {
             cells.put(
                 feature.name(),
                 new Cell(column.hasWords() ? column.text(row) : "", column.number(row))));
-    return new Row(cells, Map.of(), List.of(), List.of());
+    Table table = samples.table();
+    boolean isShort = !table.shortLines().isEmpty() && table.shortLines().contains(table.line(row));
+    return new Row(
+        cells, Map.of(), List.of(), isShort ? List.of("has fewer cells than the header") : List.of());
   }
 
   private List<Row> rows(int sample) {

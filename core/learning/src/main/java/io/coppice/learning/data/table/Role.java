@@ -174,6 +174,10 @@ enum Role {
     return title.matches(PERSON + "|" + SERIES) || (title.matches(THING) && !title.matches(PLACE));
   }
 
+  static boolean isId(String column) {
+    return title(column).matches(ID);
+  }
+
   /** Whether a field with this title and value says when its record was made. */
   static boolean isClock(String column, String cell) {
     return mayTellTime(column, cell) && !title(column).matches(BIRTH);
@@ -279,8 +283,7 @@ enum Role {
     boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
     boolean describes =
         DateParts.isOne(column)
-            || title.matches(KIND + "( name)?|" + DESCRIPTION)
-            || has(column, "\\p{Ll}\\S* .* .*");
+            || title.matches(KIND + "( name)?|" + DESCRIPTION);
     return (areMany || has(column, COUNTED)) && !describes ? THINGS : VALUES;
   }
 

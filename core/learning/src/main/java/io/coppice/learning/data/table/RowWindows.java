@@ -1,5 +1,8 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.data.DataFormatException;
+import java.util.function.Predicate;
+import java.util.Set;
 import io.coppice.learning.data.Notation;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -21,40 +24,54 @@ public final class RowWindows {
   private record Entry(Row row, long position, double time) {}
 
   private final int length;
-  private final Optional<String> together;
+  private final TableOptions options;
   private final Map<String, Deque<Entry>> series = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** Titles of the fields with a row's series and time, from the first record. */
-  private List<String> names;
+  /** The titles of the last record, and those among them that tell series and time. */
+  private Set<String> titles = Set.of();
 
+  private List<String> names = List.of();
+  private List<String> ids = List.of();
   private Optional<String> clock = Optional.empty();
+  private boolean hasHadNames;
 
   public RowWindows(RowReader reader, int length) {
     this.length = length;
-    this.together = reader.options().together();
+    this.options = reader.options();
   }
 
   /**
    * Adds a row. If its time is before that of the row before, its series starts again.
    *
    * @param fields of the record that the row was read from
-   * @param key tells the series if no field does
+   * @param key tells the series if no field does; "" if the stream has only one. Empty if other
+   *     partitions may have rows of the same series
    * @param position in the stream
    * @return the latest rows of its series, oldest first; fewer than a window at its start
+   * @throws DataFormatException if the record does not tell its series, but should
    */
-  public List<Row> add(Row row, Map<String, ?> fields, String key, long position) {
+  public List<Row> add(Row row, Map<String, ?> fields, Optional<String> key, long position) {
     if (length == 1) {
       return List.of(row);
     }
-    if (names == null) {
-      findTitles(fields);
+    List<String> own = namesIn(fields, key);
+    if (own.isEmpty() && (hasHadNames || options.together().isPresent())) {
+      throw new DataFormatException(
+          "has no field %s", options.together().orElse("that names its person or machine"));
     }
-    String name = names.isEmpty() ? key : names.stream().map(fields::get).toList().toString();
+    hasHadNames |= !names.isEmpty();
+    if (key.isEmpty()) {
+      row.doubts().add("has no key, so other partitions may have rows of its window");
+    }
+    String name =
+        own.isEmpty()
+            ? key.orElse("")
+            : own.stream().sorted().map(fields::get).toList().toString();
     Deque<Entry> rows = series.computeIfAbsent(name, _ -> new ArrayDeque<>());
     double time = clock.map(fields::get).map(RowWindows::time).orElse(Double.NaN);
     if (!rows.isEmpty() && time < rows.getLast().time) {
       rows.clear();
-    } else if (!rows.isEmpty() && time == rows.getLast().time && names.isEmpty()) {
+    } else if (!rows.isEmpty() && time == rows.getLast().time && own.isEmpty()) {
       row.doubts().add(clock.orElseThrow() + " repeats, so the window may mix several series");
     }
     rows.add(new Entry(row, position, time));
@@ -67,32 +84,37 @@ public final class RowWindows {
     return rows.stream().map(Entry::row).toList();
   }
 
-  /** The fields of such a record that would tell its series. */
-  public List<String> namesIn(Map<String, ?> fields) {
-    return length == 1
-        ? List.of()
-        : together
-            .map(List::of)
-            .orElseGet(() -> fields.keySet().stream().filter(Role::namesSeries).toList());
+  /** The fields of a record that tell its series; none if its key does. */
+  public List<String> namesIn(Map<String, ?> fields, Optional<String> key) {
+    if (length > 1 && !fields.keySet().equals(titles)) {
+      titles = Set.copyOf(fields.keySet());
+      names = matching(fields, this::namesSeries);
+      ids = options.together().isPresent() ? List.of() : matching(fields, Role::isId);
+      clock =
+          matching(fields, title -> Role.isClock(title, String.valueOf(fields.get(title)))).stream()
+              .findFirst();
+    }
+    return names.isEmpty() && !hasHadNames && key.orElse("").isEmpty() ? ids : names;
   }
 
-  private void findTitles(Map<String, ?> fields) {
-    names = namesIn(fields);
-    clock =
-        fields.keySet().stream()
-            .filter(title -> Role.isClock(title, String.valueOf(fields.get(title))))
-            .findFirst();
+  private List<String> matching(Map<String, ?> fields, Predicate<String> kind) {
+    return fields.keySet().stream()
+        .filter(title -> kind.test(title) && !options.keep().contains(title))
+        .toList();
+  }
+
+  private boolean namesSeries(String title) {
+    String inner = options.mapping().name(title).replaceFirst(".*\\.", "");
+    return options
+        .together()
+        .map(name -> name.equalsIgnoreCase(title) || name.equalsIgnoreCase(inner))
+        .orElseGet(() -> Role.namesSeries(inner));
   }
 
   private static double time(Object cell) {
     String text = cell.toString();
     double number = Notation.POINT.exact(text);
     return Double.isNaN(number) ? Dates.seconds(text, true) : number;
-  }
-
-  /** The fields that tell the series; empty if the key does, or before the first row. */
-  public List<String> names() {
-    return names == null ? List.of() : names;
   }
 
   /** The position from which a new reader must read to get the same windows. */

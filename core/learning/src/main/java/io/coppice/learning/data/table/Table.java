@@ -73,6 +73,7 @@ public final class Table {
   private final Set<String> marked = new HashSet<>();
 
   private final List<String> classLines = new ArrayList<>();
+  private final Set<String> shortLines = new HashSet<>();
   private Optional<TimeColumn> time = Optional.empty();
   private boolean isReordered;
 
@@ -103,6 +104,11 @@ public final class Table {
   /** Places of lines that look like the classes of a table on its side. */
   List<String> classLines() {
     return classLines;
+  }
+
+  /** The {@linkplain #line lines} of new rows with fewer cells than the header. */
+  Set<String> shortLines() {
+    return shortLines;
   }
 
   List<ImageFile> images() {

@@ -157,5 +157,10 @@ public final class TableReader {
       table.add(c, text, layout.number(c, text));
     }
     table.endRow(line.number());
+    if (table.mapping().isForNewRows()
+        && layout.lines().notation().isEmpty() // other formats leave out empty cells
+        && line.cells().size() < layout.header().size()) {
+      table.shortLines().add(table.line(table.rows() - 1));
+    }
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import java.util.Collections;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -47,8 +48,8 @@ public final class TextRecords {
   public static Map<String, Object> json(byte[] bytes) {
     JsonNode tree;
     try {
-      tree = JSON.readTree(bytes);
-    } catch (IOException e) {
+      tree = ConnectEnvelope.unwrap(JSON.readTree(bytes));
+    } catch (IOException | RuntimeException e) {
       throw new DataFormatException(e, "is not valid JSON");
     }
     if (!(tree instanceof ObjectNode object)) {
@@ -73,9 +74,9 @@ public final class TextRecords {
     return !header.isEmpty();
   }
 
-  /** The titles of a CSV stream, each with a null; empty for JSON, or before the header. */
+  /** The titles of a CSV stream, each with an empty cell; empty for JSON, or before the header. */
   public Map<String, Object> header() {
-    return fields(header, List.of());
+    return fields(header, Collections.nCopies(header.size(), ""));
   }
 
   /**
@@ -98,7 +99,7 @@ public final class TextRecords {
       return Optional.empty();
     }
     List<String> cells = cells(text, separator);
-    if (cells.size() < header.size() || new Lines.Line(0, cells).width() > header.size()) {
+    if (new Lines.Line(0, cells).width() > header.size()) {
       throw new DataFormatException(
           "has %d cells, but there are %d columns", cells.size(), header.size());
     }
@@ -143,8 +144,8 @@ public final class TextRecords {
 
   private static Map<String, Object> fields(List<String> titles, List<String> cells) {
     Map<String, Object> fields = new LinkedHashMap<>();
-    for (int c = 0; c < titles.size(); c++) {
-      fields.putIfAbsent(titles.get(c), c < cells.size() ? cells.get(c) : null);
+    for (int c = 0; c < Math.min(titles.size(), cells.size()); c++) {
+      fields.putIfAbsent(titles.get(c), cells.get(c));
     }
     fields.remove("");
     return fields;
