@@ -98,7 +98,9 @@ public final class CoalitionDefaults {
     }
     if (!missing.isEmpty()) {
       notes.accept(
-          "Warning: These partners are left out, because they have not joined yet: " + String.join(", ", missing) + ".");
+          "Warning: These partners are left out, because they have not joined yet: "
+              + String.join(", ", missing)
+              + ".");
     }
     return withKeepers(
             draft, partners.stream().map(Partner::name).sorted().toList(), earlier, notes)

@@ -137,7 +137,8 @@ record NoiseChoice(
 
   private UserError stop(String why, double wanted) {
     double rest = Math.min(USUAL_LIMIT, epsilonOf(left()));
-    List<String> lines = new ArrayList<>(List.of(why + " No training was started. You can continue in these ways:"));
+    List<String> lines =
+        new ArrayList<>(List.of(why + " No training was started. You can continue in these ways:"));
     if (rest >= LEAST_EPSILON) {
       lines.add(
           "* With noise, and all of the remaining budget. That needs about %s people:"

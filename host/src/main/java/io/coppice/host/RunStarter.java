@@ -1,9 +1,9 @@
 package io.coppice.host;
 
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -259,7 +259,8 @@ public final class RunStarter {
     }
     if (coalition.isPresent() && data.isPresent() && ImportedNetwork.isComputable(run)) {
       coalition.get().testOn(run.getRunId(), data.get());
-      details.printf("'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
+      details.printf(
+          "'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
     }
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
       RunDefinition defined = log.define(run, weights);
@@ -321,7 +322,9 @@ public final class RunStarter {
       added.removeAll(common.spec().ignored());
       if (!added.isEmpty()) {
         notes.add(
-            "These columns are used after all, because other agents have values in them: " + Figures.list(added, 10) + ".");
+            "These columns are used after all, because other agents have values in them: "
+                + Figures.list(added, 10)
+                + ".");
       }
       details.printf(
           "To see the statistics: %s statistics %s%s%n", Shell.coppice(), id, cluster.given());
@@ -444,6 +447,7 @@ public final class RunStarter {
   }
 
   private void describe(TrainingRun run) {
-    SettingsText.description(run).forEach((label, text) -> details.printf("  %-12s%s%n", label, text));
+    SettingsText.description(run)
+        .forEach((label, text) -> details.printf("  %-12s%s%n", label, text));
   }
 }

@@ -1,6 +1,5 @@
 package io.coppice.host;
 
-import java.io.Writer;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Continuation;
@@ -16,6 +15,7 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.Writer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -126,7 +126,13 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
         new RunStarter.Options(
             Optional.empty(), Optional.of(run.id()), Optional.empty(), false, false, List.of());
     RunDefinition defined =
-        new RunStarter(cluster, Sizing.DEFAULT, Optional.of(coalition), options, out, new PrintWriter(Writer.nullWriter()))
+        new RunStarter(
+                cluster,
+                Sizing.DEFAULT,
+                Optional.of(coalition),
+                options,
+                out,
+                new PrintWriter(Writer.nullWriter()))
             .startNext(Continuation.rest(run, next, out::println), NextRun.afterLastRound(log, run))
             .orElseThrow();
     out.printf(

@@ -1,8 +1,6 @@
 package io.coppice.page.terminal;
 
-import static io.coppice.run.user.Figures.bytes;
 import static io.coppice.run.user.Figures.clock;
-import static io.coppice.run.user.Figures.count;
 import static io.coppice.run.user.Figures.decimals;
 
 import io.coppice.run.view.EventText;

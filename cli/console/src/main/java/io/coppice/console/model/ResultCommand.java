@@ -113,7 +113,8 @@ public final class ResultCommand extends Subcommand {
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);
       run.algorithm().remarks(run, model).forEach(out::println);
-      score.ifPresent(text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
+      score.ifPresent(
+          text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
       card.rareClasses().forEach(out::println);
       assess(view);
     }
@@ -142,7 +143,9 @@ public final class ResultCommand extends Subcommand {
       out.println(RunView.CHOSEN_BY_SCORE);
     }
     if (view.run().decisions().contains(0)) {
-      details().println("The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);
+      details()
+          .println(
+              "The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);
     }
     Assessment assessment = Assessment.of(view);
     if (assessment.level() == Assessment.Level.USELESS) {
@@ -159,7 +162,9 @@ public final class ResultCommand extends Subcommand {
   }
 
   private static String verdict(Optional<RoundProgress> best) {
-    return best.flatMap(RoundProgress::verdict).map(verdict -> ", " + verdict.withBaseline()).orElse("");
+    return best.flatMap(RoundProgress::verdict)
+        .map(verdict -> ", " + verdict.withBaseline())
+        .orElse("");
   }
 
   /** Only PyTorch can compute such a network, so it also gives it the weights. */

@@ -1,8 +1,8 @@
 package io.coppice.console.predict;
 
-import io.coppice.learning.data.table.Row;
 import io.coppice.console.predict.RecordPredictor.Answer;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.table.Row;
 import io.coppice.learning.data.table.RowWindows;
 import io.coppice.learning.data.table.TextRecords;
 import io.coppice.run.user.UserError;
@@ -142,7 +142,10 @@ public final class PipePrediction {
       throw UserError.badInput("--data: %s", predictor.advice(records.header()));
     }
     Map<String, Object> copied = new LinkedHashMap<>(header.others());
-    predictor.newWindows().namesIn(records.header(), NO_KEY).forEach(name -> copied.put(name, null));
+    predictor
+        .newWindows()
+        .namesIn(records.header(), NO_KEY)
+        .forEach(name -> copied.put(name, null));
     return new Answer(copied, Answer.broken("").prediction(), false);
   }
 

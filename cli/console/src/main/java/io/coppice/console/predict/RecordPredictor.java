@@ -71,7 +71,8 @@ public final class RecordPredictor {
    * @param position in the stream
    * @throws DataFormatException with a phrase about the record, if it does not fit the model
    */
-  Answer answer(Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
+  Answer answer(
+      Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
     Row row = reader.read(fields);
     if (!row.absent().isEmpty() && told.add("absent")) {
       err.println("Warning: " + advice(fields));

@@ -1,12 +1,12 @@
 package io.coppice.console.run;
 
-import io.coppice.run.view.RoundProgress;
 import io.coppice.console.common.Subcommand;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.Shell;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;

@@ -28,7 +28,8 @@ public record StatusText(PrintWriter out) {
   /** Prints a table. The runs' logs must be read. */
   public void print(List<RunView> runs) {
     TextTable table =
-        new TextTable(2, "run", "state", "rounds done", "agents", "density", "score", "defined (UTC)");
+        new TextTable(
+            2, "run", "state", "rounds done", "agents", "density", "score", "defined (UTC)");
     for (RunView run : runs) {
       int expected = run.run().definition().getParticipation().getExpectedAgents();
       table.row(
@@ -81,8 +82,7 @@ public record StatusText(PrintWriter out) {
     }
     line("defined", time(Instant.ofEpochMilli(run.run().since())) + " UTC");
     run.finished().ifPresent(end -> line("finished", time(end.getFinishedAt()) + " UTC"));
-    line(
-        "rounds", run.lastClosedRound() + 1 + " of " + (run.run().lastRound() + 1) + " are done");
+    line("rounds", run.lastClosedRound() + 1 + " of " + (run.run().lastRound() + 1) + " are done");
     names("joined", run.agents());
     status.versions().forEach((version, agents) -> line("version", version + ": " + agents));
     StatusLine.of(run).forEach(line -> line(line.label(), line.text()));

@@ -1,7 +1,5 @@
 package io.coppice.experiments.demo;
 
-import io.coppice.run.draft.SettingsText;
-import io.coppice.learning.data.Notes;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
@@ -11,6 +9,7 @@ import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
@@ -20,6 +19,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.draft.RunDraft;
+import io.coppice.run.draft.SettingsText;
 import io.coppice.run.draft.TrainingDefaults;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;

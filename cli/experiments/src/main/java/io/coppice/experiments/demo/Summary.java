@@ -116,9 +116,10 @@ record Summary(
         .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(details::println);
     view.mask().ifPresent(mask -> print(view, mask, out, details));
-    (savings.rows().isEmpty() ? out : details).printf(
-        "All agents together sent %s and read %s, in %s.%n",
-        bytes(bytesUp), bytes(bytesDown), clock(seconds));
+    (savings.rows().isEmpty() ? out : details)
+        .printf(
+            "All agents together sent %s and read %s, in %s.%n",
+            bytes(bytesUp), bytes(bytesDown), clock(seconds));
     if (!savings.rows().isEmpty()) {
       out.println();
       row(out, "What pruning saved", List.of("this run", "unpruned", "ratio"));
@@ -134,7 +135,8 @@ record Summary(
     view.round(RunDefinition.INITIAL_PRUNING_ROUND)
         .ifPresent(
             stage ->
-                details.printf("%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
+                details.printf(
+                    "%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
   }
 
   private static void print(RunView view, MaskSize mask, PrintWriter out, PrintWriter details) {

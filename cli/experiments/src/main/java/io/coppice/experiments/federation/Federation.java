@@ -85,7 +85,8 @@ public final class Federation implements AutoCloseable {
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
     WarmUp.ahead();
-    out.printf("Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
+    out.printf(
+        "Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
     return new Federation(
         directory, HostServices.start(directory, cluster, TestData.always(Optional.of(test))));

@@ -36,7 +36,7 @@ class DiskSpaceTest {
     assertThat(DiskSpace.warning("--dir", Path.of("log"), 2e9, 2e9)).isEmpty();
     assertThat(DiskSpace.warning("--dir", Path.of("log"), 29e9, 2e9))
         .hasValue(
-            "This may write up to 29.0 GB, but the disk of log has only 2.00 GB free: use another"
+            "Warning: This may write up to 29.0 GB, but the disk of log has only 2.00 GB free: use another"
                 + " disk (--dir), or fewer --rounds or --agents.");
   }
 }

@@ -24,8 +24,7 @@ final class KernelsHolder {
 
   private static Kernels choose() {
     // Without the optimising compiler, the Vector API is far slower than plain loops.
-    if (hasVectorApi()
-        && !System.getProperty("java.vm.info", "").contains("emulated-client")) {
+    if (hasVectorApi() && !System.getProperty("java.vm.info", "").contains("emulated-client")) {
       Kernels kernels = new VectorKernels();
       LOG.info("Kernels: {}.", kernels.description());
       return kernels;

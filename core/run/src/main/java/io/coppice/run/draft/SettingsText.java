@@ -1,20 +1,20 @@
 package io.coppice.run.draft;
 
-import java.util.List;
-import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.policy.PruneFl;
-import io.coppice.schemas.PruningPolicy;
-import io.coppice.run.user.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.user.Figures;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Privacy;
+import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.TrainingRun;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -61,7 +61,9 @@ public final class SettingsText {
     DataSpec data = run.dataSpec();
     String task =
         data.columns().isEmpty()
-            ? data.classes().isEmpty() ? "" : ", to tell " + data.classes().size() + " classes apart"
+            ? data.classes().isEmpty()
+                ? ""
+                : ", to tell " + data.classes().size() + " classes apart"
             : ", to predict '%s' from %s"
                 .formatted(
                     data.label().orElse("label"), Figures.count(data.columns().size(), "column"));
@@ -82,7 +84,7 @@ public final class SettingsText {
   private static String pruning(PruningPolicy pruning, boolean continues) {
     return switch (pruning.getPolicy()) {
       case RunDefinition.NO_PRUNING ->
- continues ? "Nothing more is pruned." : "The network is not pruned.";
+          continues ? "Nothing more is pruned." : "The network is not pruned.";
       case PruneFl.NAME -> "PruneFL removes single weights while they train.";
       case UnitPruning.NAME ->
           "Pruning removes whole neurons and channels"

@@ -167,7 +167,8 @@ public record Assessment(Level level, String text) {
   }
 
   private static String figures(MetricsSummary verdict) {
-    return " on %s: %s.".formatted(Figures.count(verdict.samples(), "test sample"), verdict.withBaseline());
+    return " on %s: %s."
+        .formatted(Figures.count(verdict.samples(), "test sample"), verdict.withBaseline());
   }
 
   private static String fall(MetricsSummary from, MetricsSummary to) {

@@ -42,7 +42,8 @@ class PruningDefaultsTest {
 
   private static String explanation(RunDraft draft) {
     StringWriter out = new StringWriter();
-    TrainingDefaults.explain(List.of(), draft, draft.complete().build(), new PrintWriter(out), new PrintWriter(out));
+    TrainingDefaults.explain(
+        List.of(), draft, draft.complete().build(), new PrintWriter(out), new PrintWriter(out));
     return out.toString();
   }
 

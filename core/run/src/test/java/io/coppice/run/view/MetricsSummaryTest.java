@@ -63,7 +63,8 @@ class MetricsSummaryTest {
   @Test
   void accuracyStandsBesideTheLargestClass() {
     MetricsSummary verdict = new MetricsSummary(CLASSES, evaluated(CLASSES, EVEN));
-    assertThat(verdict.withBaseline()).isEqualTo("accuracy 0.9100, loss 0.2500 (majority-class baseline: accuracy 0.4000)");
+    assertThat(verdict.withBaseline())
+        .isEqualTo("accuracy 0.9100, loss 0.2500 (majority-class baseline: accuracy 0.4000)");
     assertThat(verdict.recall()).contains("90 % of cat, 85 % of dog, 100 % of gnu");
     assertThat(verdict.scoreName()).isEqualTo("accuracy");
     assertThat(json(verdict).at("/largestClassShare").asDouble()).isEqualTo(0.4);
@@ -73,8 +74,7 @@ class MetricsSummaryTest {
   void figuresOfRareClassesComeFirst() {
     MetricsSummary verdict = new MetricsSummary(CLASSES, evaluated(CLASSES, UNEVEN));
     assertThat(verdict)
-        .hasToString(
-            "balanced accuracy 0.8246, F1 0.6667 (gnu), accuracy 0.9800, loss 0.2500");
+        .hasToString("balanced accuracy 0.8246, F1 0.6667 (gnu), accuracy 0.9800, loss 0.2500");
     assertThat(verdict.scoreName()).isEqualTo("balanced accuracy");
     ObjectNode json = json(verdict);
     assertThat(json.get("score")).isEqualTo(json.get("balancedAccuracy"));
@@ -128,8 +128,7 @@ class MetricsSummaryTest {
     assertThat(new MetricsSummary(run, evaluated(run, EVEN)).recall())
         .contains("90 % of 0, 85 % of 1, 100 % of 2");
     assertThat(new MetricsSummary(run, evaluated(run, NUMBERS)))
-        .hasToString(
-            "mean absolute error 16,428, R² 0.9600, loss 0.2500");
+        .hasToString("mean absolute error 16,428, R² 0.9600, loss 0.2500");
     assertThat(json(new MetricsSummary(run, evaluated(run, NUMBERS))).get("unit").asText())
         .isEmpty();
     RoundEvaluated onlyLoss =

@@ -79,7 +79,10 @@ public final class NewRows {
     Table table = samples.table();
     boolean isShort = !table.shortLines().isEmpty() && table.shortLines().contains(table.line(row));
     return new Row(
-        cells, Map.of(), List.of(), isShort ? List.of("has fewer cells than the header") : List.of());
+        cells,
+        Map.of(),
+        List.of(),
+        isShort ? List.of("has fewer cells than the header") : List.of());
   }
 
   private List<Row> rows(int sample) {

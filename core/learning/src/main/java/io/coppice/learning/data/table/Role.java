@@ -281,9 +281,7 @@ enum Role {
     boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
     boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
     boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
-    boolean describes =
-        DateParts.isOne(column)
-            || title.matches(KIND + "( name)?|" + DESCRIPTION);
+    boolean describes = DateParts.isOne(column) || title.matches(KIND + "( name)?|" + DESCRIPTION);
     return (areMany || has(column, COUNTED)) && !describes ? THINGS : VALUES;
   }
 

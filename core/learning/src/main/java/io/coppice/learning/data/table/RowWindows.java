@@ -1,8 +1,6 @@
 package io.coppice.learning.data.table;
 
 import io.coppice.learning.data.DataFormatException;
-import java.util.function.Predicate;
-import java.util.Set;
 import io.coppice.learning.data.Notation;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -11,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * The latest rows of each time series in a stream. A series is one person or machine: the value of
@@ -64,9 +64,7 @@ public final class RowWindows {
       row.doubts().add("has no key, so other partitions may have rows of its window");
     }
     String name =
-        own.isEmpty()
-            ? key.orElse("")
-            : own.stream().sorted().map(fields::get).toList().toString();
+        own.isEmpty() ? key.orElse("") : own.stream().sorted().map(fields::get).toList().toString();
     Deque<Entry> rows = series.computeIfAbsent(name, _ -> new ArrayDeque<>());
     double time = clock.map(fields::get).map(RowWindows::time).orElse(Double.NaN);
     if (!rows.isEmpty() && time < rows.getLast().time) {
