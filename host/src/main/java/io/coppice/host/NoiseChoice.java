@@ -39,9 +39,6 @@ record NoiseChoice(
     List<String> command,
     List<String> withoutNoise) {
 
-  /** Epsilon where no partner has a lower limit. */
-  private static final double USUAL_LIMIT = 8;
-
   private static final double LEAST_EPSILON = 0.5;
 
   /**
@@ -136,7 +133,7 @@ record NoiseChoice(
   }
 
   private UserError stop(String why, double wanted) {
-    double rest = Math.min(USUAL_LIMIT, epsilonOf(left()));
+    double rest = Math.min(NoiseTerms.USUAL_LIMIT, epsilonOf(left()));
     List<String> lines =
         new ArrayList<>(List.of(why + " No training was started. You can continue in these ways:"));
     if (rest >= LEAST_EPSILON) {
@@ -176,7 +173,9 @@ record NoiseChoice(
     long runs = runsLeft(epsilon);
     if (partners.isEmpty()) {
       return "Partners limit epsilon over all runs. The usual limit of 8 allows %s like this one."
-          .formatted(Figures.count((long) (muSquared(USUAL_LIMIT) / muSquared(epsilon)), "run"));
+          .formatted(
+              Figures.count(
+                  (long) (muSquared(NoiseTerms.USUAL_LIMIT) / muSquared(epsilon)), "run"));
     }
     if (runs < 1) {
       return "This run exceeds the privacy budget of %s. Each owner is asked to raise its limit."
@@ -217,7 +216,9 @@ record NoiseChoice(
   }
 
   private double smallestLimit() {
-    return partners.values().stream().mapToDouble(NoiseTerms::limit).reduce(USUAL_LIMIT, Math::min);
+    return partners.values().stream()
+        .mapToDouble(NoiseTerms::limit)
+        .reduce(NoiseTerms.USUAL_LIMIT, Math::min);
   }
 
   /** Rounded down to a tenth. */

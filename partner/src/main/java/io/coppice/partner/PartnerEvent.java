@@ -8,11 +8,16 @@ public sealed interface PartnerEvent {
   /** The event as one line for people. The wording may change between versions. */
   String text();
 
+  /** Whether the owner should read it. {@code coppice join} shows the rest only with --verbose. */
+  default boolean isImportant() {
+    return this instanceof Problem || this instanceof Notice;
+  }
+
   /** The partner has joined a run, and catches up with its model. */
   record Joined(String run) implements PartnerEvent {
     @Override
     public String text() {
-      return run + " is joined";
+      return "Joined run " + run + ".";
     }
   }
 
@@ -20,7 +25,7 @@ public sealed interface PartnerEvent {
   record Training(String run) implements PartnerEvent {
     @Override
     public String text() {
-      return run + " uses your data";
+      return "Run " + run + " uses your data.";
     }
   }
 
@@ -28,13 +33,16 @@ public sealed interface PartnerEvent {
   record Finished(String run) implements PartnerEvent {
     @Override
     public String text() {
-      return run + " is finished";
+      return "Run " + run + " is finished.";
     }
   }
 
   /** The partner stays out of a run, or something has failed and is retried. */
   record Problem(String text) implements PartnerEvent {}
 
-  /** Anything else that the owner should know about data, link and models. */
+  /** Anything else that the owner should know about runs, data and models. */
   record Notice(String text) implements PartnerEvent {}
+
+  /** What needs no attention, such as the memory of a run or the progress of a download. */
+  record Detail(String text) implements PartnerEvent {}
 }

@@ -12,9 +12,11 @@ import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
+import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.MappingAdvice;
 import io.coppice.partner.models.LabelCheck;
@@ -28,6 +30,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
+import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
@@ -51,6 +54,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -107,6 +111,9 @@ public final class PartnerNode implements AutoCloseable {
 
   /** What the relay knows about this partner's terms for noise. */
   private volatile String toldTerms = "";
+
+  /** What they were computed from. The budget grows with each run, so it is not read in vain. */
+  private volatile List<?> termsBasis = List.of();
 
   /** Prepares a {@link PartnerNode}. Not thread-safe. */
   public static final class Builder {
@@ -253,7 +260,7 @@ public final class PartnerNode implements AutoCloseable {
       if (home.prepare()) {
         listener.accept(
             new PartnerEvent.Notice(
-                "Other users can no longer read %s, because its models and cached sums can show rows."
+                "Closed %s to other users of this machine, because its models and cached sums can reveal rows."
                     .formatted(home.directory())));
       }
       LockFile lock =
@@ -360,7 +367,8 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   private void takePart() {
-    RelayTransport.of(log.cluster()).onLinkNote(this::mention);
+    RelayTransport.of(log.cluster()).onReconnection(this::mention);
+    RelayTransport.of(log.cluster()).onProgress(this::detail);
     chores.every(LOOK, new Watch());
     chores.every(Duration.ofSeconds(2), new Asking());
     chores.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
@@ -372,8 +380,14 @@ public final class PartnerNode implements AutoCloseable {
   /** Lets {@code run start} choose an epsilon that this partner accepts. */
   private void tellTerms(Set<String> openRuns, Optional<LocalDataSource> data) {
     boolean isPerPerson = data.filter(own -> own.schema().hasIdentifier()).isPresent();
+    long budgetChanged = home.file(PartnerHome.BUDGET).toFile().lastModified();
+    List<?> basis = List.of(home.noise(), home.limit(), openRuns, isPerPerson, budgetChanged);
+    if (basis.equals(termsBasis) && !toldTerms.isEmpty()) {
+      return;
+    }
     try {
       NoiseTerms terms = consent.noiseTerms(openRuns, isPerPerson);
+      termsBasis = basis;
       if (!terms.text().equals(toldTerms)) {
         toldTerms = terms.text();
         RelayTransport.of(log.cluster()).tell(terms);
@@ -487,6 +501,9 @@ public final class PartnerNode implements AutoCloseable {
     private final LocalDataSource data;
     private final LocalBaseline baseline;
 
+    /** The subjects of all that was said about the newest data. */
+    private final Set<String> told = ConcurrentHashMap.newKeySet();
+
     OwnFiles(LocalDataSource data) {
       this.data = data;
       baseline = new LocalBaseline(home, log, device, PartnerNode.this::say);
@@ -505,8 +522,15 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     private void onNewData(List<String> upToDate) {
+      told.clear();
       baseline.onNewSamples(data.newest());
       agent.rejoin(upToDate);
+    }
+
+    private void sayOnce(String subject, String line) {
+      if (told.add(subject)) {
+        say(line);
+      }
     }
 
     @Override
@@ -515,7 +539,7 @@ public final class PartnerNode implements AutoCloseable {
         onNewData(List.of(run.id()));
       }
       MappingAdvice.onUnknownClasses(data.newest(), run.dataSpec())
-          .ifPresent(advice -> say("Warning: Run " + run.id() + ": " + advice));
+          .ifPresent(advice -> sayOnce(advice, "Warning: Run " + run.id() + ": " + advice));
       return Optional.of(data.schema());
     }
 
@@ -526,20 +550,40 @@ public final class PartnerNode implements AutoCloseable {
 
     @Override
     public AgentData samplesFor(RunDefinition run) throws InterruptedException {
-      run.continuesFrom()
-          .flatMap(from -> log.find(Optional.of(from.getRun())))
-          .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
-          .ifPresent(PartnerNode.this::say);
+      sayOnce(run.digest(), announcement(run));
+      detail("Its preprocessing is in " + home.file(PreprocessingConsent.file(run)) + ".");
       if (run.hasDifferentialPrivacy()) {
-        List<String> promise = PrivacyGuarantee.of(run, log::runs).promise();
-        say("Run " + run.id() + " has differential privacy. " + String.join(" ", promise));
+        detail(String.join(" ", PrivacyGuarantee.of(run, log::runs).promise()));
         // Now, because the earlier run may be archived as soon as this one ends.
         new Provenance(home, log)
             .doubt(run)
-            .ifPresent(why -> say("The model of " + run.id() + " will not become current: " + why));
+            .map(
+                why ->
+                    "Warning: The model of "
+                        + run.id()
+                        + " will not become your current model: "
+                        + why)
+            .ifPresent(line -> sayOnce(line, line));
       }
+      run.continuesFrom()
+          .flatMap(from -> log.find(Optional.of(from.getRun())))
+          .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
+          .ifPresent(line -> sayOnce(Notes.isWarning(line) ? "labels" : line, line));
       return data.samplesFor(run);
     }
+  }
+
+  /** The one line about a run that asks nothing. */
+  private static String announcement(RunDefinition run) {
+    String privacy =
+        run.hasDifferentialPrivacy()
+            ? "with differential privacy (epsilon %s)"
+                .formatted(
+                    GaussianAccountant.epsilonText(GaussianAccountant.muSquared(run.definition())))
+            : "without differential privacy";
+    return "Joining run %s, which %s your data, %s."
+        .formatted(
+            run.id(), run.countsRawValues() ? "collects statistics of" : "trains on", privacy);
   }
 
   /** Tells what is new about the runs, and lets the agent reconsider them after an answer. */
@@ -576,7 +620,11 @@ public final class PartnerNode implements AutoCloseable {
     device
         .memory()
         .open()
-        .forEach((run, mb) -> now.add(new PartnerEvent.Notice(run + " needs about " + mb + " MB")));
+        .forEach(
+            (run, mb) ->
+                now.add(
+                    new PartnerEvent.Detail(
+                        "Run " + run + " needs about " + mb + " MB of memory.")));
     agent.phases().forEach((run, phase) -> event(run, phase).ifPresent(now::add));
     return now;
   }
@@ -656,9 +704,14 @@ public final class PartnerNode implements AutoCloseable {
     listener.accept(new PartnerEvent.Notice(line));
   }
 
+  private void detail(String line) {
+    tell(new PartnerEvent.Detail(line));
+  }
+
   private synchronized void tell(PartnerEvent event) {
     listener.accept(event);
-    if (detector != null) { // what each start tells would push out the real news
+    // Progress, and what each start tells, would push out the real news.
+    if (event.isImportant() && detector != null) {
       List<String> news = new ArrayList<>(home.lines(PartnerHome.NEWS));
       news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + event.text());
       home.write(

@@ -23,8 +23,20 @@ public sealed interface Question {
     public record Key(String partner, String words, boolean isReadHere) {}
   }
 
-  /** On the first day: does the owner take part in the private runs of these partners? */
-  record Participation(List<String> partners) implements Question {}
+  /**
+   * On the first day: does the owner take part in the private runs of these partners?
+   *
+   * @param limit the epsilon of all runs together; 0 if the first run with noise will ask for one
+   * @param trustsOperator whether runs without noise may have any settings and weights
+   * @param hasTrainer whether the owner's own code reads the data
+   */
+  record Participation(
+      List<String> partners,
+      double limit,
+      boolean requiresNoise,
+      boolean trustsOperator,
+      boolean hasTrainer)
+      implements Question {}
 
   /**
    * For the owner of a table, on the first day: do runs need differential privacy? Yes is the safe

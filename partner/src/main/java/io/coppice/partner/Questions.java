@@ -10,6 +10,7 @@ import io.coppice.consent.PartnerSets;
 import io.coppice.consent.PartnerSets.Word;
 import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RunFacts;
+import io.coppice.consent.Terms;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
@@ -39,7 +40,7 @@ import java.util.stream.Stream;
 final class Questions {
 
   private static final String KEPT =
-      "The question is kept: run 'coppice join' in a terminal. Other runs continue.";
+      "The question is kept: to answer it, run 'coppice join' in a terminal. Other runs continue.";
   private static final String NOISE_KEPT =
       "You have not said whether runs need differential privacy, so they do. To answer, run"
           + " 'coppice join' in a terminal, or add --noise required or --noise optional.";
@@ -89,10 +90,14 @@ final class Questions {
       Set<Partner> former = former(partners);
       if (!isYes(keyCheck(partners, former))) {
         throw UserError.failed(
-            "Then somebody may be listening, or pretend to be a partner: tell the operator.");
+            "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
       }
-      if (!isYes(new Question.Participation(names(partners)))) {
-        throw UserError.failed("Without your consent, nothing happens.");
+      Terms terms = consent.state().terms();
+      boolean trusts = hasTrainer || terms.trustsRecipes(); // a trainer cannot do without
+      if (!isYes(
+          new Question.Participation(
+              names(partners), limit(), terms.requiresNoise(), trusts, hasTrainer))) {
+        throw UserError.failed("Without your consent, nothing happens. No data were sent.");
       }
       agree(partners, former);
       home.remember(PartnerHome.CONSENT, true);

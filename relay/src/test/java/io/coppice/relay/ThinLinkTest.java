@@ -243,7 +243,8 @@ class ThinLinkTest {
   void ownerHearsOnceThatTheConnectionIsBack() {
     RelayTransport way = RelayTransport.of(log.cluster());
     List<String> told = new ArrayList<>();
-    way.onLinkNote(told::add);
+    way.onProgress(told::add);
+    way.onReconnection(told::add);
     way.check();
     relay.close();
     try {

@@ -4,6 +4,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.BootService;
 import io.coppice.console.join.TerminalApprover;
+import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.run.relay.Invitation;
@@ -89,7 +90,8 @@ final class JoinCommand extends Subcommand {
       service.remove();
       out.printf(
           "The service is removed. Your key and your answers stay in %s.%n", home.directory());
-      out.println("If the others continue without you, sums can show what you added on average.");
+      out.println(
+          "If the others continue without you, comparing the sums can reveal averages of your data.");
       return;
     }
     PartnerNode.Builder partner = configure(PartnerNode.builder(file, home.directory()));
@@ -126,21 +128,22 @@ final class JoinCommand extends Subcommand {
     if (maxEpsilon != null) {
       UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
     }
-    return partner
-        .approver(new TerminalApprover(in, out))
-        .listener(event -> out.println(prominent(event.text())));
+    return partner.approver(new TerminalApprover(in, out)).listener(this::print);
   }
 
-  /** Sets a warning apart from the lines that need no action. */
-  private static String prominent(String text) {
-    String rule = "!".repeat(79);
-    return text.startsWith("Warning:") ? "%n%s%n%s%n%1$s%n".formatted(rule, text) : text;
+  private void print(PartnerEvent event) {
+    if (event instanceof PartnerEvent.Problem(String text)) {
+      out.println("Warning: " + text);
+    } else if (verbose || event.isImportant()) {
+      out.println(event.text());
+    }
   }
 
   private void untilStopped(PartnerNode node) throws InterruptedException {
     try (StopSignal stop = new StopSignal();
         node) {
-      out.printf("%nReady. Leave this running; it continues after a restart. Ctrl-C ends it.%n");
+      out.printf(
+          "%nReady. Leave this running to take part in runs; Ctrl-C ends it. The same command resumes.%n");
       while (!stop.isGiven()) {
         node.awaitEnd(Duration.ofMillis(200));
       }

@@ -4,6 +4,7 @@ import static io.coppice.learning.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.user.Digests;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.ContentDigest;
@@ -52,9 +53,6 @@ public record Budget(Map<Key, Rounds> lines) {
 
     public static final Limit NONE = new Limit(Double.POSITIVE_INFINITY, false);
 
-    /** What an owner allows who has not given a number. */
-    public static final int USUAL = 8;
-
     double muSquared() {
       return isFinite() ? GaussianAccountant.muSquared(epsilon * TOLERANCE) : epsilon;
     }
@@ -77,7 +75,7 @@ public record Budget(Map<Key, Rounds> lines) {
       return new Limit(
           number.equals("none")
               ? Double.POSITIVE_INFINITY
-              : number.isEmpty() ? USUAL : Double.parseDouble(number),
+              : number.isEmpty() ? NoiseTerms.USUAL_LIMIT : Double.parseDouble(number),
           text.contains("always"));
     }
   }

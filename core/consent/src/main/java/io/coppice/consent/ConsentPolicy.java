@@ -65,7 +65,7 @@ public final class ConsentPolicy {
         new ConsentStore(
             () -> home.terms(allowsOpenRuns),
             Optional.of(home),
-            Optional.of(home.file("budget.txt"))),
+            Optional.of(home.file(PartnerHome.BUDGET))),
         say);
   }
 
@@ -160,10 +160,13 @@ public final class ConsentPolicy {
         decide(run, new RunFacts.Data(start(log, run), schema, statistics, ended, areNew, today));
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
-      Path file = store.home().orElseThrow().file(PreprocessingConsent.file(run));
-      PreprocessingText.agreed(
-              run, schema.get(), statistics.filter(one -> after.follows(run, one)), file)
-          .forEach(say);
+      boolean isDerived = statistics.filter(one -> after.follows(run, one)).isPresent();
+      if (!isDerived && !run.countsRawValues()) { // with noise, these need no question
+        schema
+            .get()
+            .differences(run.dataSpec(), true)
+            .forEach(line -> say.accept("Run " + run.id() + ": " + line));
+      }
     }
     return decision;
   }
@@ -183,16 +186,14 @@ public final class ConsentPolicy {
     Set<Long> present = IntStream.of(named).mapToObj(data::person).collect(Collectors.toSet());
     Set<Long> admitted =
         data.grouping().identifier().map(column -> admit(run, column, present)).orElse(Set.of());
-    say.accept(
-        "Run %s uses %,d of your %,d people%s. The operator does not learn that."
-            .formatted(
-                run.id(),
-                admitted.size(),
-                present.size(),
-                admitted.size() < present.size() ? "; the others have spent their budget" : ""));
+    if (admitted.size() < present.size()) {
+      say.accept(
+          "Run %s uses %,d of your %,d people, because the others have spent their privacy budget. The operator is not told."
+              .formatted(run.id(), admitted.size(), present.size()));
+    }
     if (named.length < data.size()) {
       say.accept(
-          "Run %s leaves out %s without an identifier, because nobody knows what they have spent."
+          "Run %s leaves out %s without an identifier, because their privacy budget cannot be tracked."
               .formatted(run.id(), Figures.count(data.size() - named.length, "sample")));
     }
     return data.withholding(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
@@ -203,7 +204,7 @@ public final class ConsentPolicy {
         people -> {
           if (people.areAllNew(present)) {
             say.accept(
-                "Warning: no %s in your data was in an earlier run. If the same people have new identifiers, their budgets start again; then stop, and remove 'identifier' from data.yaml."
+                "Warning: no %s in your data was in an earlier run. If the same people have new identifiers, their privacy budgets wrongly start from zero. In that case, stop and remove 'identifier' from data.yaml."
                     .formatted(identifier));
           }
           return people.admit(run, present, store.budget(), state().terms().limit().orElseThrow());
@@ -222,7 +223,7 @@ public final class ConsentPolicy {
     PartnerHome home = home().orElseThrow();
     return new NoiseTerms(
         home.noise(),
-        home.limit().map(Budget.Limit::epsilon).orElse((double) Budget.Limit.USUAL),
+        home.limit().map(Budget.Limit::epsilon).orElse((double) NoiseTerms.USUAL_LIMIT),
         store.budget().releasing(id -> !open.contains(id)).common(isPerPerson),
         isPerPerson);
   }

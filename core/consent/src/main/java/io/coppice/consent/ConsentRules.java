@@ -10,6 +10,7 @@ import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.draft.Recipe;
 import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Rules;
 import io.coppice.schemas.AbsenceReason;
@@ -142,7 +143,7 @@ public final class ConsentRules {
     return refuseIf(
         isFound,
         AbsenceReason.RESTORED,
-        "You stay out of run %s: the log was rolled back, and you know another seal for this name.",
+        "You stay out of run %s: the log was rolled back, and you remember another run with this name.",
         run.id());
   }
 
@@ -378,7 +379,7 @@ public final class ConsentRules {
           unanswered(
               run.hasDifferentialPrivacy()
                   ? "raised your limit for epsilon to " + state.runs().details(run).getFirst()
-                  : "agreed to this run without noise");
+                  : "agreed to this run without differential privacy");
     }
     return ask(why, Subject.RUN, Set.of());
   }
@@ -460,7 +461,7 @@ public final class ConsentRules {
     return refuseIf(
         !run.hasDifferentialPrivacy() && terms.requiresNoise(),
         AbsenceReason.BUDGET,
-        "Run %s has no privacy.epsilon, and you want noise in every run.",
+        "Run %s has no privacy.epsilon, and you require differential privacy in every run.",
         run.id());
   }
 
@@ -481,7 +482,8 @@ public final class ConsentRules {
     if (!isAsked()) {
       return excess(changed, needed);
     }
-    double usual = terms.limit().isEmpty() ? GaussianAccountant.muSquared(Budget.Limit.USUAL) : 0;
+    double usual =
+        terms.limit().isEmpty() ? GaussianAccountant.muSquared(NoiseTerms.USUAL_LIMIT) : 0;
     String limit = GaussianAccountant.epsilonText(Math.max(usual, needed));
     state = state.with(state.runs().wanting(run, limit, data.today()));
     return answeredRun();

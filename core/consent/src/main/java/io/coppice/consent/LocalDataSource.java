@@ -24,8 +24,10 @@ import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -47,6 +49,9 @@ public final class LocalDataSource implements PartnerData {
   private final Duration interval;
   private final Supplier<AgentData> reader;
   private final Consumer<String> say;
+
+  /** The notes of runs on the newest data. Later runs do not repeat them. */
+  private final Set<String> told = new HashSet<>();
 
   private AgentData newest;
   private ExpectedSchema schema;
@@ -144,13 +149,13 @@ public final class LocalDataSource implements PartnerData {
   private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
     if (chosen.size() < all.size()) {
       say.accept(
-          "%s uses %d of your %d samples. The others wait: at least %d people must change at once%s, or sums could show one."
+          "%s uses %d of your %d samples. The rest are held back until at least %d people change at once%s, because comparing sums could otherwise reveal one of them."
               .formatted(
                   run,
                   chosen.size(),
                   all.size(),
                   LEAST,
-                  all.height() > 1 ? " (for a solved head, five in a class)" : ""));
+                  all.height() > 1 ? " (five per class, if only the last layer is trained)" : ""));
     }
   }
 
@@ -206,6 +211,7 @@ public final class LocalDataSource implements PartnerData {
       earlier = null; // they would still show the column
     }
     newest = data;
+    told.clear();
     schema = new ExpectedSchema(data.train());
   }
 
@@ -268,7 +274,8 @@ public final class LocalDataSource implements PartnerData {
         data.train(),
         data.holdOut(),
         data.initialPruning(),
-        fitted -> hasNoise ? describe(data.train(), fitted) : choose(run, data.train(), fitted));
+        fitted ->
+            hasNoise ? describe(run, data.train(), fitted) : choose(run, data.train(), fitted));
   }
 
   /** The run may have another label than the one that was checked when the data were read. */
@@ -290,9 +297,9 @@ public final class LocalDataSource implements PartnerData {
     return newest;
   }
 
-  private Dataset describe(Dataset data, Dataset fitted) {
-    say.accept(fitted.aboutRecords());
-    news(data, fitted).forEach(say);
+  private synchronized Dataset describe(RunDefinition run, Dataset data, Dataset fitted) {
+    tell(run, fitted.aboutRecords());
+    news(data, fitted).forEach(note -> tell(run, note));
     return fitted;
   }
 
@@ -356,6 +363,8 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private void tell(RunDefinition run, String note) {
-    say.accept(Notes.about("Run " + run.id(), note));
+    if (told.add(note)) {
+      say.accept(Notes.about("Run " + run.id(), note));
+    }
   }
 }

@@ -7,6 +7,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
+import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
@@ -32,6 +33,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   private static final String DATA = "data-path";
 
   public static final String INVITATION = "invitation";
+  public static final String BUDGET = "budget.txt";
 
   /** The file with the newest events, for people who do not see a service. */
   public static final String NEWS = "news.txt";
@@ -232,7 +234,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public Optional<Budget.Limit> limit() {
     return storedLimit()
         .map(Budget.Limit::epsilon)
-        .or(() -> Optional.of((double) Budget.Limit.USUAL).filter(_ -> !lines(NOISE).isEmpty()))
+        .or(() -> Optional.of((double) NoiseTerms.USUAL_LIMIT).filter(_ -> !lines(NOISE).isEmpty()))
         .map(epsilon -> new Budget.Limit(epsilon, noise() != Need.OPTIONAL));
   }
 
@@ -257,7 +259,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     } else if (noise() == Need.REQUIRED) {
       rememberNoise(true); // earlier versions kept it in the text that is replaced now
     }
-    write(MAX_EPSILON, (text.isBlank() ? Budget.Limit.USUAL : text) + "\n");
+    write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.USUAL_LIMIT : text) + "\n");
   }
 
   /** Keeps the keys of unfinished runs. */

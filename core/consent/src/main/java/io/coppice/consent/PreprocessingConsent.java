@@ -158,7 +158,10 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
         .filter(file -> !file.equals(own) && isOfCounts(file) == isOfCounts(own))
         .map(file -> PreprocessingText.changes(text(file), text(own)))
         .min(Comparator.comparing(List::size))
-        .orElse(text(own));
+        .orElse(text(own))
+        .stream()
+        .map(PreprocessingText::readable)
+        .toList();
   }
 
   /** A no to a run without differential privacy does not end a series with differential privacy. */

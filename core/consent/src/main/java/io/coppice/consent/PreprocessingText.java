@@ -7,11 +7,9 @@ import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -133,6 +131,21 @@ final class PreprocessingText {
     return changes;
   }
 
+  /**
+   * A line in the words that people know. The stored lines keep theirs, because they are compared
+   * with those of earlier answers.
+   */
+  static String readable(String line) {
+    return line.replaceFirst("^(column .*?: [\\d,]+) words \\(", "$1 categories (")
+        .replaceFirst("^(column .*: )words and numbers$", "$1categories and numbers")
+        .replaceFirst("^(noise: .*) frequent words$", "$1 frequent categories")
+        .replaceFirst(
+            "^training: .* knots from them, .*",
+            "training: one run may derive its preprocessing from them, without another question")
+        .replaceFirst("^(column .*?: numbers .*), gaps as ", "$1, missing values as ")
+        .replaceFirst("^(column .*?: numbers .*, as \\d+) ramps ", "$1 piecewise-linear inputs ");
+  }
+
   static String word(Enum<?> value) {
     return value.name().toLowerCase(Locale.ROOT);
   }
@@ -148,47 +161,25 @@ final class PreprocessingText {
   /** A schema in lines for a terminal. */
   static List<String> shown(ExpectedSchema schema) {
     List<String> lines =
-        new ArrayList<>(List.of("Runs may read your data like this; data.yaml changes it:"));
+        new ArrayList<>(
+            List.of(
+                "Runs may use your data as follows (rare categories are not listed; data.yaml changes this):"));
     schema
         .shown()
         .forEach(
             (kind, columns) -> {
               StringBuilder line =
-                  new StringBuilder("  %-9s %s".formatted(kind, columns.getFirst()));
+                  new StringBuilder("  %-11s %s".formatted(kind, columns.getFirst()));
               for (String column : columns.subList(1, columns.size())) {
                 line.append(',');
                 if (line.length() + column.length() > WIDTH) {
                   lines.add(line.toString());
-                  line = new StringBuilder(" ".repeat(11));
+                  line = new StringBuilder(" ".repeat(13));
                 }
                 line.append(' ').append(column);
               }
               lines.add(line.toString());
             });
     return lines;
-  }
-
-  /** Tells the owner that a run's preprocessing has needed no question. */
-  static Stream<String> agreed(
-      RunDefinition run, ExpectedSchema schema, Optional<RunDefinition> statistics, Path file) {
-    if (statistics.isPresent()) {
-      return Stream.of(
-          "Run %s takes its words and knots from %s; recomputed here, they are the same."
-              .formatted(run.id(), statistics.get().id()));
-    }
-    if (run.countsRawValues()) {
-      return Stream.of(
-          "Run %s counts your rows for statistics, %s (%s)."
-              .formatted(
-                  run.id(),
-                  run.hasDifferentialPrivacy() ? "with noise" : "in groups of at least five people",
-                  file));
-    }
-    return Stream.concat(
-        schema.differences(run.dataSpec(), true).stream()
-            .map(line -> "Run " + run.id() + ": " + line),
-        Stream.of(
-            "Run %s learns %s, and sets all words and scaling (%s). You will be asked if a run without noise changes the preprocessing."
-                .formatted(run.id(), run.dataSpec().label().orElse("your labels"), file)));
   }
 }

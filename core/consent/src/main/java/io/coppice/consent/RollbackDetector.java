@@ -245,7 +245,7 @@ public final class RollbackDetector implements AutoCloseable {
     List<String> news = lost.stream().filter(Predicate.not(lostRuns(home)::contains)).toList();
     if (!news.isEmpty()) {
       say.accept(
-          ("The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
+          ("Warning: The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
                   + " stay out of runs with these names, and continue with all others.")
               .formatted(Figures.list(news, 10)));
     }

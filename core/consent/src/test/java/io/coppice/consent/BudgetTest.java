@@ -131,7 +131,7 @@ class BudgetTest {
     budget("8").reserve(bare);
     assertThat(directory).isEmptyDirectory();
     assertThatThrownBy(() -> budget("always").reserve(bare))
-        .hasMessageContaining("noise in every run");
+        .hasMessageContaining("differential privacy in every run");
     assertThatThrownBy(() -> budget(null).reserve(run("r", 1)))
         .hasMessageContaining("not set a limit");
     assertThatThrownBy(() -> budget("3 always").reserve(run("r", 8)))

@@ -102,7 +102,7 @@ class PersonBudgetsTest {
     }
     assertThat(clinic.said)
         .contains(
-            "Run month-12 uses 2,000 of your 10,000 people; the others have spent their budget. The operator does not learn that.");
+            "Run month-12 uses 2,000 of your 10,000 people, because the others have spent their privacy budget. The operator is not told.");
     assertThat(clinic.consent().noiseTerms(Set.of(), true).spent()).isZero();
   }
 

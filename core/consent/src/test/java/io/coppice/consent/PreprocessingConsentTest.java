@@ -183,7 +183,7 @@ class PreprocessingConsentTest {
       textBlock =
           """
           mean: 50        | mean: 51                    | mean 51.0
-          deviation: 30   | deviation: 30, fill: 9       | gaps as 9.0
+          deviation: 30   | deviation: 30, fill: 9       | values as 9.0
           clerk, nurse    | clerk, nurse, mayor         | mayor
           ill, well       | ill, well, rare             | rare
           label: label    | label: label, left-out: 0.2 | at most 0.2
@@ -191,7 +191,7 @@ class PreprocessingConsentTest {
   void everyChangeAfterTheFirstRunNeedsAYes(String before, String after, String shown)
       throws IOException {
     assertThat(answer(partner("a", rows(100, 30)), run(USUAL))).isEqualTo("joins");
-    assertThat(said).contains("  label     label (ill, well)", "  not read  patient_id");
+    assertThat(said).contains("  label       label (ill, well)", "  not read    patient_id");
     Site restarted = partner("a", rows(100, 30));
     RunDefinition other = run(USUAL.replace(before, after));
 

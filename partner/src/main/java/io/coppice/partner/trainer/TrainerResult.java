@@ -212,7 +212,7 @@ public final class TrainerResult {
       throw VerifiedWeights.noModel(run);
     }
     if (partner.consent.state().lostRuns().contains(run.id())) {
-      throw VerifiedWeights.unverified(run, "You know another seal for this name.");
+      throw VerifiedWeights.unverified(run, "You remember another run with this name.");
     }
     if (!partner.consent.hasAgreedTo(run)) {
       throw VerifiedWeights.unverified(run, "You have not agreed to it.");

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -46,6 +47,8 @@ abstract class CoalitionStory {
 
   /** The running {@code coppice join} of each hospital. */
   final Map<Machine, Command> joins = new LinkedHashMap<>();
+
+  final List<String> joinOptions = new ArrayList<>();
 
   private final List<Machine> hospitals = new ArrayList<>();
 
@@ -114,7 +117,8 @@ abstract class CoalitionStory {
   Command startJoin(Machine hospital, String data, String... options) throws IOException {
     String invitation = hospital.file("").getFileName() + ".invitation";
     Files.copy(operator.file(invitation), hospital.file(invitation));
-    Stream<String> words = Stream.of("join", invitation, "--data", data);
+    Stream<String> words =
+        Stream.concat(Stream.of("join", invitation, "--data", data), joinOptions.stream());
     joins.put(
         hospital, hospital.start(Stream.concat(words, Stream.of(options)).toArray(String[]::new)));
     return joins.get(hospital);
@@ -155,11 +159,27 @@ abstract class CoalitionStory {
   }
 
   void awaitStatus(String run, String text) {
+    awaitStatus(run, Pattern.compile(text, Pattern.LITERAL));
+  }
+
+  /**
+   * Waits until the status says why an agent or a keeper does not take part, alone or with others.
+   */
+  void awaitAbsent(String run, String name, String reason) {
+    awaitStatus(run, absent(name, reason));
+  }
+
+  static Pattern absent(String name, String reason) {
+    return Pattern.compile(
+        "(?<![\\w-])" + name + "(, \\S+)* do(es)? not take part: " + Pattern.quote(reason));
+  }
+
+  private void awaitStatus(String run, Pattern text) {
     Await.until(
         "the status of " + run + " says '" + text + "'",
         () -> {
           Await.pause(Duration.ofSeconds(1)); // each status opens several connections
-          return command("run status", run).contains(text);
+          return text.matcher(command("run status", run)).find();
         },
         () -> situation(run));
   }

@@ -60,12 +60,12 @@ class CuriousOperatorTest extends CoalitionStory {
   }
 
   private void awaitAll(String run, String reason) {
-    NAMES.forEach(name -> awaitStatus(run, name + "-agent does not take part: " + reason));
+    NAMES.forEach(name -> awaitAbsent(run, name + "-agent", reason));
   }
 
   /** All look the same until their owners answer. */
   private void answerAll(String run, String answer) throws IOException {
-    awaitAll(run, "its owner has not answered");
+    awaitAll(run, "the owner has not answered");
     for (Command join : joins.values()) {
       join.await("Run " + run + " preprocesses your data in a new way");
       join.answer(answer);
@@ -83,7 +83,7 @@ class CuriousOperatorTest extends CoalitionStory {
   void noPatientGetsAWeight() throws Exception {
     define("people", asWords("patient_id", 0));
     answerAll("people", "yes");
-    awaitAll("people", "its data do not fit");
+    awaitAll("people", "the data do not match");
     joins.values().forEach(join -> join.await("patient_id identifies people"));
 
     define("lab", asWords("mean area", 4));
@@ -111,7 +111,7 @@ class CuriousOperatorTest extends CoalitionStory {
             + "]}";
     define("member", noisy.formatted("patient_id", 480_131));
     answerAll("member", "yes");
-    awaitAll("member", "its data do not fit");
+    awaitAll("member", "the data do not match");
 
     // Two of them have no sample of these classes.
     define("lab", noisy.formatted("mean area", rows.get(131).split(",")[4]));
@@ -127,7 +127,7 @@ class CuriousOperatorTest extends CoalitionStory {
           "data: {label: class, classes: [benign, nobody], left-out: 0.%d, columns: [%s]}"
               .formatted(share, RADIUS));
       answerAll("share-" + share, "no");
-      awaitAll("share-" + share, "its owner has not agreed to this definition");
+      awaitAll("share-" + share, "the owner has not agreed to this run's settings");
       command("run finish share-" + share);
     }
     start("--run usual-1 --rounds 1 --model logistic --data " + operator.file("test.csv"));
@@ -140,7 +140,7 @@ class CuriousOperatorTest extends CoalitionStory {
     reboot(north);
     define(
         "fewer", "data: {label: class, classes: [benign, malignant], columns: [" + RADIUS + "]}");
-    awaitAll("fewer", "its owner has not answered");
+    awaitAll("fewer", "the owner has not answered");
     start("--from usual-1");
     awaitEnd("usual-2");
     joins.get(north).await("The question is kept");

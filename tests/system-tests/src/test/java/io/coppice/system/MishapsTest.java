@@ -81,7 +81,7 @@ class MishapsTest extends CoalitionStory {
     Command twin = a.start("join", "--dir", copy.toString());
 
     twin.await("If it runs twice, stop this copy.");
-    awaitStatus("stay-2", "a does not take part: it runs twice");
+    awaitAbsent("stay-2", "a", "the partner runs twice");
     twin.kill();
   }
 

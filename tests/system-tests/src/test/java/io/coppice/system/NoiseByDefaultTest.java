@@ -83,6 +83,14 @@ class NoiseByDefaultTest extends CoalitionStory {
     assertThat(command("result tumours-2 --out", operator.file("second")))
         .containsPattern("AUC (0\\.9[5-9]|1)");
     assertQuestions(4);
+    assertThat(joins.values())
+        .allSatisfy(
+            join ->
+                assertThat(join.output())
+                    .containsOnlyOnce(
+                        "Joining run tumours-1, which trains on your data, with differential privacy")
+                    .containsOnlyOnce("as one record")
+                    .doesNotContain("Python", " MB", "is finished", "readings/"));
 
     // One large step on a wide network gives most rows away.
     Files.writeString(
@@ -97,7 +105,7 @@ class NoiseByDefaultTest extends CoalitionStory {
         """);
     start("--run probe --file " + operator.file("probe.yaml"));
     answerAll("training.batch 5000", "");
-    NAMES.forEach(name -> awaitStatus("probe", name + "-agent does not take part: its owner's"));
+    NAMES.forEach(name -> awaitAbsent("probe", name + "-agent", "the owner's privacy terms"));
     assertThat(command("run status probe")).contains("0 of 1");
   }
 

@@ -74,7 +74,7 @@ class OtherNamesTest extends CoalitionStory {
         north.file("data.yaml"),
         "columns: {gender: sex}\nmissing: [crp]\nclasses: {0: ill, 1: well}");
     start("--from last --rounds 1");
-    join.await("!!!\nWarning: Are your labels swapped?");
+    join.await("\nWarning: Are your labels swapped?");
     join.await("'classes: {0: well, 1: ill}' in");
     awaitEnd("stay-2");
     assertThat(operator.output() + command("run status")).doesNotContain("gender", "swapped");

@@ -33,8 +33,8 @@ import org.junit.jupiter.api.Test;
 @Order(1) // long classes must not start last
 class RestoredDiskTest extends CoalitionStory {
 
-  private static final String OTHER_SEAL = " does not take part: the log was rolled back";
-  private static final String OLD_KEY = " does not take part: it knows a key of this run as";
+  private static final String OTHER_SEAL = "the log was rolled back";
+  private static final String OLD_KEY = "the run uses a key that was replaced";
 
   private Command host;
   private Machine a;
@@ -162,7 +162,7 @@ class RestoredDiskTest extends CoalitionStory {
     restore();
 
     for (String name : List.of("a", "b", "c")) {
-      awaitStatus("stay-2", name + OTHER_SEAL);
+      awaitAbsent("stay-2", name, OTHER_SEAL);
     }
     finish("stay-2");
     start("--from last --rounds 1");
@@ -172,6 +172,7 @@ class RestoredDiskTest extends CoalitionStory {
   @Test
   void logThatHasGrownPastItsOldEndIsNoticed() throws Exception {
     a.useProcesses();
+    joinOptions.add("--verbose");
     firstRun();
     joins.remove(c).kill();
     backUp();
@@ -320,7 +321,7 @@ class RestoredDiskTest extends CoalitionStory {
           Await.pause(Duration.ofSeconds(1));
           String status = command("run status", run);
           assertThat(status).contains("0 of 1 are done");
-          return Stream.of(partners).allMatch(name -> status.contains(name + reason));
+          return Stream.of(partners).allMatch(name -> absent(name, reason).matcher(status).find());
         },
         () -> command("run status", run));
   }

@@ -107,7 +107,8 @@ class StatisticsTest extends CoalitionStory {
     joins.get(north).await("You require differential privacy");
     joins.get(north).answer("no");
     assertThat(exact.succeed())
-        .contains("north-agent does not take part: its owner's limit", "from --data alone");
+        .containsPattern(absent("north-agent", "the owner's privacy terms"))
+        .contains("from --data alone");
     awaitStatus("exact-statistics", "is finished");
     assertThat(command("run status exact-statistics")).contains("0 of 3 are done");
     assertThat(train("--run noisy --epsilon 8")).contains("The noisy histograms are verified");

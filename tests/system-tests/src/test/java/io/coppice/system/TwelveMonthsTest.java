@@ -200,7 +200,7 @@ class TwelveMonthsTest extends CoalitionStory {
         operator.start(
             "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --density 0.3 --set pruning.max-decrease=0.6 --set pruning.reconfigure-every=2 --set evaluation.every=2"
                 .split(" "));
-    starting.await("east-agent does not take part: its data do not fit the run");
+    starting.await("east-agent does not take part: the data do not match the run");
     joins.get(east).await("mean texture");
     starting.signal("STOP");
     write(east.file("patients.csv"), head, rows.subList(200, 320));
@@ -290,7 +290,7 @@ class TwelveMonthsTest extends CoalitionStory {
       joins.get(hospital).await(question);
       joins.get(hospital).answer("yes");
     }
-    awaitStatus(run, waiting + " does not take part: its owner has not answered");
+    awaitAbsent(run, waiting, "the owner has not answered");
     assertThat(command("run status", run)).contains("0 of 1 are done");
     Command terminal = north.start("join");
     terminal.await(question);
@@ -307,7 +307,7 @@ class TwelveMonthsTest extends CoalitionStory {
     awaitStatus("tumours-8", "joined      4");
     command("run exclude tumours-8 --agent west-agent");
     command("run resume tumours-8");
-    awaitStatus("tumours-8", "west does not take part: its owner has not answered");
+    awaitAbsent("tumours-8", "west", "the owner has not answered");
     joins.remove(west).kill();
 
     assertThat(operator.run("invite", "--withdraw", "west"))
@@ -326,7 +326,7 @@ class TwelveMonthsTest extends CoalitionStory {
     awaitEnd("tumours-11");
     joins
         .get(east)
-        .await("Run tumours-11 has differential privacy. Single records are protected (epsilon 8,");
+        .await("run tumours-11, which trains on your data, with differential privacy (epsilon 8)");
     assertThat(command("run status tumours-11")).contains("epsilon 8 of 8 is spent");
     assertThat(command("run show tumours-11")).contains("at most 80 % of the time");
     assertThat(command("result tumours-11 --out", operator.file("noisy")))
@@ -346,7 +346,7 @@ class TwelveMonthsTest extends CoalitionStory {
     start("--from last:tumours-1 --epsilon 8");
     // Partners accept any weights under noise. So those must not slip into a run without it.
     start("--from tumours-11 --run bare --set privacy.epsilon=none");
-    awaitStatus("tumours-12", "east-agent does not take part: its owner has not answered");
+    awaitAbsent("tumours-12", "east-agent", "the owner has not answered");
     joins.get(east).await("Do you allow epsilon 12.3 in all?");
     joins.get(east).await("that run had noise, so partners accepted any weights");
   }

@@ -26,7 +26,7 @@ class WayOnTest extends CoalitionStory {
         "--run first --rounds 40 --set pruning.reconfigure-every=2 --set agents.deadline=2s --data "
             + PATIENTS);
     List<Machine.Command> remaining = new ArrayList<>(joins.values());
-    remaining.getLast().await("first uses your data");
+    remaining.getLast().await("Joining run first,");
     awaitRound("first", 1);
     remaining.removeLast().kill();
 

@@ -51,12 +51,12 @@ public final class TerminalApprover implements Approver {
     out.println(
         """
 
-        Differential privacy adds noise to the training, so that nobody can tell whether a person was in
-        your data. It costs a little accuracy, and needs about 1,000 people in the whole coalition.
-          yes  For rows about people. A run without noise then needs your separate consent.
-          no   For data of machines, or partners who trust each other. Readers of the log, such as the
-               operator and the other partners, may then rebuild rows of your table. That gets easier
-               when a partner leaves, because sums with and without it can be compared.\
+        Differential privacy adds noise to the training, which limits what anybody can learn about a
+        single person. It costs some accuracy, and needs about 1,000 people over all partners.
+          yes  Choose this for data about people. A run without noise then needs your separate consent.
+          no   Choose this for machine data, or if all partners trust each other. The operator and the
+               other partners may then be able to reconstruct rows of your table, especially after a
+               partner has left.\
         """);
     return "Do runs need differential privacy?";
   }
@@ -67,7 +67,8 @@ public final class TerminalApprover implements Approver {
     for (RunConsent.Concern concern : run.concerns()) {
       out.println("  * " + sentence(concern, run));
     }
-    out.println("Without noise, readers of the log may rebuild rows or photos from the sums.");
+    out.println(
+        "Without noise, the operator and the other partners may reconstruct rows or photos from the sums.");
     return run.isStatistics()
         ? "Do you agree to these statistics, and to one training with the default settings?"
         : "Do you agree to this run?";
@@ -97,7 +98,7 @@ public final class TerminalApprover implements Approver {
         limit.run());
     out.println(
         limit.limit() == 0
-            ? "Within your limit, they need no question, even with fewer partners or other weights."
+            ? "Within your limit, you will not be asked again, even if partners leave or the weights change."
             : "Your limit is %s, and this run would exceed it."
                 .formatted(Notation.plain(limit.limit(), 4)));
     out.printf(
@@ -112,10 +113,12 @@ public final class TerminalApprover implements Approver {
   }
 
   private String explain(Question.KeyCheck keys) {
-    out.printf("%nCall the other partners. Each one reads out the words next to its own name:%n%n");
+    out.printf("%nCall the other partners. Each one reads out the words next to its own name.%n");
+    out.printf(
+        "The words stand for their keys, and prove that the operator has invented no partner.%n%n");
     print(keys.partners());
     if (!keys.former().isEmpty()) {
-      out.printf("%nThese have left. A partner who knew them reads out their words:%n%n");
+      out.printf("%nThese partners have left. A partner who knew them reads out their words:%n%n");
       print(keys.former());
     }
     return "\nDid you hear the same words from everybody?";
@@ -125,25 +128,56 @@ public final class TerminalApprover implements Approver {
     out.printf(
         """
 
-          What you agree to:
-            who    %s train one model together.
-            what   In each round, this machine trains the model on your data. It sends the change of
-                   the model, hidden under random numbers. Only the sum of all changes can be read.
-                   For a table, it sends statistics in the same way, such as counts of values.
-            data   Your data never leave this machine. Runs read them as shown above, and the operator
-                   can learn that schema.
-            when   In the runs of these partners, until you stop this command. With differential
-                   privacy, all runs together stay within your limit: epsilon 8, unless you change it.
-                   Without it, you agree at most to one model with the default settings, and to its
-                   weekly or monthly updates. You are asked about anything else.
-            risk   If you join later than others, or leave, sums with and without you can be compared.
-                   That shows what your data add on average, such as the share of each class.
-                   Without differential privacy, somebody who has a person's row or photo may find out
-                   whether it was used. For photos, that can be certain, even after you erase one.
-            script A Python script prepares its data itself, and sends no statistics.
-          """,
+        What you agree to
+          %s train models together, until you stop this command.
+
+        What leaves this machine
+          * In each round, the change of the model after training on your data. It is encrypted, so
+            that only the sum over the partners can be read (secure aggregation).
+        """,
         names(first.partners()));
+    if (!first.hasTrainer()) {
+      out.print(
+          """
+            * For a table, statistics such as the count of each category, encrypted in the same way.
+            * The operator can learn the columns, classes and categories that are shown above.
+          """);
+    }
+    out.println("  Your files stay here.");
+    out.printf("%nWhich runs you join without being asked%n");
+    out.println("  * With differential privacy: " + runsWithNoise(first.limit()));
+    out.println("  * Without it: " + runsWithoutNoise(first));
+    out.print(
+        """
+
+        What can still be learned about your data
+          * If you join late or leave, comparing the sums reveals averages, such as your class shares.
+          * If all other partners collude, they can subtract their updates from the sum, and see yours.
+          * Without differential privacy, sums may reveal whole rows or photos, and whether a person was
+            in your data. Deleting a record later does not undo that.
+
+        """);
     return "Do you agree?";
+  }
+
+  private static String runsWithNoise(double limit) {
+    if (limit == 0) {
+      return "none, until you have agreed to a limit for epsilon.";
+    }
+    return Double.isInfinite(limit)
+        ? "all. You have set no limit, so many runs together guarantee nothing."
+        : ("all, up to a total epsilon of %s (--max-epsilon). An attacker's best guess%n"
+                + "    whether a record was in your data is then right at most %s of the time; chance is 50 %%.")
+            .formatted(Notation.plain(limit, 4), rightGuesses(limit));
+  }
+
+  private static String runsWithoutNoise(Question.Participation first) {
+    if (first.requiresNoise()) {
+      return "none.";
+    }
+    return first.trustsOperator()
+        ? "all, if you trust the operator to choose weights and settings."
+        : "one model with the default settings, and its weekly or monthly updates.";
   }
 
   private String explain(Question.NewPartners set) {
@@ -171,14 +205,14 @@ public final class TerminalApprover implements Approver {
     out.printf(
         """
 
-        Run %s has no keeper of yours. Its keepers are %s.
-          trust  Your updates stay secret if one of them is honest. Together they can read your
-                 updates, and leave out the noise of differential privacy.
-          checks You download few updates of others. So these keepers check in your place that the
-                 operator crafts no model. A keeper with --verify false does not.
-          sums   Without noise, each sum has all partners. With noise, some may be away.
-                 Comparing such sums can show what your data add on average.
-          when   In all runs that have these keepers, with the keys that you have compared.
+        Keepers are the partners who decrypt the sums. In run %s, you are not one of them.
+        Its keepers are %s.
+          * Your updates stay secret if one of them is honest. Together they can read your updates,
+            and leave out the noise of differential privacy.
+          * They check for you that the operator does not tamper with the model, unless they run
+            with --verify false.
+          * With noise, a sum may lack partners. Comparing such sums can reveal averages of your data.
+        Your answer holds for all runs with these keepers, and the keys that you have compared.
         """,
         keepers.run(), names(keepers.keepers()));
     return "Do you rely on these keepers?";
@@ -190,8 +224,9 @@ public final class TerminalApprover implements Approver {
       out.println(
           "  " + (line.length() > LONGEST_LINE ? line.substring(0, LONGEST_LINE) + " ..." : line));
     }
-    out.printf("All of it is in %s.%n", changed.file());
-    out.println("Each new way lets the operator learn more about your data. Ask why it is needed.");
+    out.printf("The full description is in %s.%n", changed.file());
+    out.println(
+        "Each new preprocessing lets the operator learn more about your data, so ask why it is needed.");
     return "Do you agree to this preprocessing?";
   }
 

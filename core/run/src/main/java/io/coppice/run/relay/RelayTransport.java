@@ -35,6 +35,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   private final RecordCache cache;
   private final Downloads downloads = new Downloads(this);
   private volatile Consumer<String> notes = LoggerFactory.getLogger(RelayTransport.class)::warn;
+  private volatile Consumer<String> reconnection = notes;
 
   /** Numbers of partitions; empty before the first question. */
   private volatile Map<Topic, Integer> partitions = Map.of();
@@ -48,7 +49,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   private RelayTransport(ClusterConfig cluster) {
     this.cluster = cluster;
     Membership member = Membership.of(cluster);
-    this.client = new RelayClient(member, line -> notes.accept(line));
+    this.client = new RelayClient(member, line -> reconnection.accept(line));
     this.cache =
         new RecordCache(
             member.keyFile().resolveSibling(RecordCache.DIRECTORY), RecordCache.MOST_BYTES);
@@ -78,8 +79,13 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return downloads;
   }
 
-  /** Sentences about the link go there from now on, instead of into the program's log. */
-  public void onLinkNote(Consumer<String> say) {
+  /** The news that a lost connection is back goes there, instead of into the program's log. */
+  public void onReconnection(Consumer<String> say) {
+    reconnection = say;
+  }
+
+  /** The progress of slow transfers goes there, instead of into the program's log. */
+  public void onProgress(Consumer<String> say) {
     notes = say;
   }
 

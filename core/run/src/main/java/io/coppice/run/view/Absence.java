@@ -13,10 +13,16 @@ import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** An agent's or keeper's statement that it does not take part in a run, and why. */
 public final class Absence {
+
+  private static final String START = "does not take part: ";
 
   private Absence() {}
 
@@ -66,30 +72,53 @@ public final class Absence {
 
   /** The reason for the operator; follows the agent's name. */
   static String text(AgentAbsent absent) {
-    return "does not take part: "
+    return START
         + switch (absent.getReason()) {
-          case DATA -> "its data do not fit the run; its own terminal shows why";
-          case SAMPLES -> "it has too few samples for a private run";
-          case NETWORK -> "it cannot compute this network, or has too little memory for it";
-          case PRIVACY -> "it takes part only in private runs with partners that it knows";
-          case CONSENT -> "its owner has not agreed to this definition";
-          case UNANSWERED -> "its owner has not answered yet; 'coppice join' asks";
+          case DATA ->
+              "the data do not match the run; the partner's own terminal shows the details";
+          case SAMPLES -> "there are too few samples for a private run";
+          case NETWORK -> "the device cannot train this network, or has too little memory for it";
+          case PRIVACY -> "the owner allows only private runs with known partners";
+          case CONSENT -> "the owner has not agreed to this run's settings or preprocessing";
+          case UNANSWERED ->
+              "the owner has not answered yet; 'coppice join' shows them the question";
           case DECLINED ->
-              "its owner has not agreed to these partners or keepers; 'coppice run finish' ends the run";
-          case VOUCHER -> "its keeper has found a voucher that is forged or has expired";
-          case BUDGET -> "its owner's limit for privacy.epsilon does not allow this run";
+              "the owner has not agreed to these partners or keepers; 'coppice run finish' ends the run";
+          case VOUCHER -> "the keeper has found an agent whose voucher is forged or has expired";
+          case BUDGET -> "the owner's privacy terms require noise, or a smaller privacy.epsilon";
           case KEYS ->
-              "it runs twice, or its keeper has lost its keys. If the run continues, its owner should"
-                  + " stop the copy that complains; if not, start a new run";
+              "the partner runs twice, or its keeper has lost its keys. If the run continues, the owner"
+                  + " should stop the copy that reports the error. If not, start a new run";
           case RESTORED ->
-              "the log was rolled back, and it knows another seal for this name; 'coppice run finish'"
-                  + " ends the run, then start one with a new name";
+              "the log was rolled back, and the partner remembers another run with this name. End this"
+                  + " one with 'coppice run finish', then start one with a new name";
           case RETIRED ->
-              "it knows a key of this run as replaced or withdrawn. After a restore, repeat 'coppice"
-                  + " invite --again' and '--withdraw'; 'coppice run finish' ends the run. If a"
-                  + " withdrawn partner is really back, 'coppice join' asks the owner";
+              "the run uses a key that was replaced or withdrawn. After restoring a backup, repeat"
+                  + " 'coppice invite --again' and '--withdraw', and end the run with 'coppice run finish'."
+                  + " If a withdrawn partner is really back, the owner can confirm that in 'coppice join'";
           case LOG ->
-              "its Coppice is too old for the run, or the log is wrong; 'coppice audit verify' checks the log";
+              "the partner's Coppice is too old for the run, or the log is invalid; 'coppice audit verify' checks the log";
         };
+  }
+
+  /**
+   * A sentence for each missing agent or keeper. Those that have declined for the same reason share
+   * one.
+   *
+   * @param missing see {@link RunStatus#missing}
+   */
+  static List<String> sentences(Map<String, String> missing) {
+    Map<String, List<String>> names = new LinkedHashMap<>();
+    missing.forEach((name, why) -> names.computeIfAbsent(why, _ -> new ArrayList<>()).add(name));
+    List<String> sentences = new ArrayList<>();
+    names.forEach(
+        (why, all) -> {
+          if (all.size() > 1 && why.startsWith(START)) {
+            sentences.add(String.join(", ", all) + why.replace(START, " do not take part: "));
+          } else {
+            all.forEach(name -> sentences.add(name + " " + why));
+          }
+        });
+    return sentences;
   }
 }

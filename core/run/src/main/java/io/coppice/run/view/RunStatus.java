@@ -43,8 +43,7 @@ public record RunStatus(
   /** What the run is doing, and who is missing, as one line. */
   @Override
   public String toString() {
-    List<String> reasons =
-        missing.entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
+    List<String> reasons = Absence.sentences(missing);
     return "The run " + doing + (reasons.isEmpty() ? "" : "; " + Figures.list(reasons, 2));
   }
 

@@ -23,7 +23,7 @@ public record StatusLine(String label, String text) {
   public static List<StatusLine> of(RunView run) {
     List<StatusLine> lines = new ArrayList<>();
     RunStatus status = RunStatus.of(run);
-    status.missing().forEach((name, why) -> lines.add(new StatusLine("missing", name + " " + why)));
+    Absence.sentences(status.missing()).forEach(text -> lines.add(new StatusLine("missing", text)));
     List<String> slow =
         status.slow().entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
     slow.stream().limit(SLOW_AT_MOST).forEach(text -> lines.add(new StatusLine("slow", text)));

@@ -49,8 +49,10 @@ import java.security.KeyPair;
 import java.security.PrivateKey;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.TreeMap;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -74,10 +76,15 @@ class RunViewTest {
         .as("somebody else said that it is absent")
         .containsExactly(entry("a", "has not joined"));
     stayAway(view, run, keys);
-    String reason = "does not take part: its data do not fit the run; its own terminal shows why";
+    String reason =
+        "does not take part: the data do not match the run; the partner's own terminal shows the details";
     assertThat(RunStatus.of(view).missing()).containsExactly(entry("a", reason));
     assertThat(RunJson.of(view, Optional.empty()).at("/absent/0").asText())
         .isEqualTo("a " + reason);
+    assertThat(
+            Absence.sentences(
+                new TreeMap<>(Map.of("a", reason, "b", "has not joined", "c", reason))))
+        .containsExactly("a, c " + reason.replace("does not", "do not"), "b has not joined");
     ledger(view, state, new AgentAccepted("a", key, 100, 100L, Instant.EPOCH));
     assertThat(RunStatus.of(view).missing()).isEmpty();
   }

@@ -37,9 +37,9 @@ public final class ExpectedSchema {
 
   private enum Kind {
     NUMBERS("numbers"),
-    WORDS("words"),
+    WORDS("categories"),
     /** Few different numbers, or mostly missing values. Honest partners guess differently here. */
-    CODES("codes"),
+    CODES("either kind"),
     UNREAD("not read"),
     /** Declared in data.yaml. */
     MISSING("missing");
