@@ -66,7 +66,7 @@ final class HashedCohorts {
     int waiting = numbers.length - chosen.cardinality();
     if (waiting > 0) {
       say.accept(
-          "%d of your %d samples wait: at least %d must change at once, or sums could show one."
+          "%d of your %d samples wait until at least %d change at once, because comparing sums could otherwise reveal one."
               .formatted(waiting, numbers.length, LEAST));
     } else if (2 * chosen.get(0, known).cardinality()
         < Math.min(numbers.length, last.cardinality())) {

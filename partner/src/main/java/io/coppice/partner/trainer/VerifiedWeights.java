@@ -28,7 +28,7 @@ public final class VerifiedWeights {
               .formatted(run.id()));
     }
     Lineage.Replay replay = provenance.replay(run, round);
-    replay.growingSums().ifPresent(text -> say.accept(run.id() + ": Warning: " + text));
+    replay.growingSums().ifPresent(text -> say.accept("Warning: Run " + run.id() + ": " + text));
     return replay.model().mask().appliedTo(replay.model().parameters());
   }
 

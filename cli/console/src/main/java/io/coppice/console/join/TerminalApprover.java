@@ -108,8 +108,7 @@ public final class TerminalApprover implements Approver {
   }
 
   private static String rightGuesses(double epsilon) {
-    double share = GaussianAccountant.rightGuesses(GaussianAccountant.muSquared(epsilon));
-    return (int) Math.ceil(100 * share) + " %";
+    return GaussianAccountant.rightGuessesText(GaussianAccountant.muSquared(epsilon));
   }
 
   private String explain(Question.KeyCheck keys) {

@@ -76,6 +76,11 @@ public final class GaussianAccountant {
     return 1 - tail(Math.sqrt(muSquared) / 2);
   }
 
+  /** The same as an upper bound for people, such as {@code 80 %}. */
+  public static String rightGuessesText(double muSquared) {
+    return (int) Math.ceil(100 * rightGuesses(muSquared)) + " %";
+  }
+
   /** Bisects. The condition holds for all larger numbers, too. */
   private static double least(DoublePredicate holds) {
     double low = 0;

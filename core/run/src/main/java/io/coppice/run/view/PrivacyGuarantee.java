@@ -88,8 +88,8 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
     String first =
         start.formatted(GaussianAccountant.epsilonText(muSquared))
             + " An attacker who knows all other data, and guesses whether a record was used, is right at most "
-            + (int) Math.ceil(100 * GaussianAccountant.rightGuesses(muSquared))
-            + " % of the time (chance: 50 %).";
+            + GaussianAccountant.rightGuessesText(muSquared)
+            + " of the time (chance: 50 %).";
     return muSquared == 0 ? List.of() : Stream.concat(Stream.of(first), limits.stream()).toList();
   }
 }
