@@ -182,7 +182,7 @@ public final class AggregatorService implements Service {
     KafkaStreams.State state = streams.state();
     List<String> faults = new ArrayList<>(telemetry.faults());
     Optional.ofNullable(failure.get())
-        .map(AggregatorService::sentence)
+        .map(Failures::rootMessage)
         .ifPresent(cause -> faults.add("The aggregator has stopped: " + cause));
     boolean alive = failure.get() == null && !state.hasStartedOrFinishedShuttingDown();
     boolean hasWork = hasRun && state.isRunningOrRebalancing();
@@ -208,12 +208,12 @@ public final class AggregatorService implements Service {
 
   private StreamThreadExceptionResponse onFailure(Throwable error) {
     if (isTransient(error)) {
-      log.warn("A thread failed and is replaced: {}", sentence(error), error);
+      log.warn("A thread failed and is replaced: {}", Failures.rootMessage(error), error);
       telemetry.threadReplaced();
       return StreamThreadExceptionResponse.REPLACE_THREAD;
     }
     failure.set(error);
-    log.error("The aggregator stops: {}", sentence(error), error);
+    log.error("The aggregator stops: {}", Failures.rootMessage(error), error);
     return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
   }
 
@@ -243,8 +243,4 @@ public final class AggregatorService implements Service {
   }
 
   /** The innermost message says what happened. */
-  private static String sentence(Throwable error) {
-    Throwable innermost = Failures.root(error);
-    return innermost.getMessage() == null ? innermost.toString() : innermost.getMessage();
-  }
 }

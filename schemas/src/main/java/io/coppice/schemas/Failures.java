@@ -14,6 +14,12 @@ public final class Failures {
     }
   }
 
+  /** What the innermost cause says. */
+  public static String rootMessage(Throwable failure) {
+    Throwable root = root(failure);
+    return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
+  }
+
   /** The innermost cause, or the failure itself if it has none. */
   public static Throwable root(Throwable failure) {
     return failure.getCause() == null ? failure : root(failure.getCause());

@@ -137,7 +137,7 @@ public final class EmbeddedBroker implements AutoCloseable {
               e,
               "The broker on the directory %s cannot be started: %s",
               directory.path(),
-              rootMessage(e));
+              Failures.rootMessage(e));
         }
         faulted.set(false);
       }
@@ -213,10 +213,5 @@ public final class EmbeddedBroker implements AutoCloseable {
   private void release() {
     KafkaExits.remove(exitListener);
     directory.close();
-  }
-
-  private static String rootMessage(Throwable failure) {
-    Throwable root = Failures.root(failure);
-    return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
   }
 }

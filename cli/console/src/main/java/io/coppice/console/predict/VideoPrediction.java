@@ -1,6 +1,7 @@
 package io.coppice.console.predict;
 
 import io.coppice.console.predict.Ffmpeg.Timed;
+import io.coppice.learning.Numbers;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.ImageInput;
@@ -63,7 +64,7 @@ public final class VideoPrediction implements AutoCloseable {
   private final Set<String> told = new HashSet<>();
 
   /** What the last frames took. The first ones wait for the compiler. */
-  private final long[] nanos = new long[100];
+  private final double[] nanos = new double[100];
 
   private AnswerWriter events;
   private long frames;
@@ -243,7 +244,7 @@ public final class VideoPrediction implements AutoCloseable {
                   (object.track() + " " + ObjectEvents.name(vote, " ")).strip(),
                   object.track()));
     }
-    nanos[(int) (taken++ % nanos.length)] = System.nanoTime() - start;
+    nanos[(int) (taken++ % nanos.length)] = (double) (System.nanoTime() - start);
     if (annotated.isPresent()) {
       drawings.forEach(Runnable::run); // only now, because the model must not see them
       annotated.get().write(frame, millis);
@@ -371,10 +372,9 @@ public final class VideoPrediction implements AutoCloseable {
         "Frames: %s in %s s, %s of them skipped.",
         Figures.count(frames), Figures.decimals(seconds, 1), Figures.count(frames - taken));
     if (taken >= nanos.length) {
-      long[] sorted = Arrays.stream(nanos).sorted().toArray();
       err.printf(
           " Without decoding, the model could take %s per second.",
-          Figures.count(Math.round(1e9 / sorted[sorted.length / 2])));
+          Figures.count(Math.round(1e9 / Numbers.median(nanos))));
     }
     err.println();
     objects.ifPresent(own -> own.summary().forEach(err::println));

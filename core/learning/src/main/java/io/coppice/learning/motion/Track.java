@@ -85,6 +85,13 @@ public final class Track {
     seenAt = millis;
   }
 
+  /** Between the centres of two boxes. */
+  static double distance(Box from, Box to) {
+    return Math.hypot(
+        shift(from.left(), from.right(), to.left(), to.right()),
+        shift(from.top(), from.bottom(), to.top(), to.bottom()));
+  }
+
   private static double shift(int from, int to, int newFrom, int newTo) {
     return (newFrom - from + newTo - to) / 2.0;
   }
@@ -95,12 +102,8 @@ public final class Track {
    * @param step pixels by which a box may be off
    */
   boolean hasTravelled(Box picture, int step) {
-    double distance =
-        Math.hypot(
-            shift(first.left(), first.right(), last.left(), last.right()),
-            shift(first.top(), first.bottom(), last.top(), last.bottom()));
     return frames >= LEAST_FRAMES
-        && distance >= Math.max(2 * step, Math.min(last.width(), last.height()) / 4.0)
+        && distance(first, last) >= Math.max(2 * step, Math.min(last.width(), last.height()) / 4.0)
         && (!last.touches(picture) || lastAt - start >= ENTERING_MILLIS);
   }
 }

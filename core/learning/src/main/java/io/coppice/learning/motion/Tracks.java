@@ -80,13 +80,10 @@ public final class Tracks {
     if (overlap > 0) {
       return 1 + overlap / (expected.area() + found.area() - overlap);
     }
-    double distance =
-        Math.hypot(
-                expected.left() + expected.right() - found.left() - found.right(),
-                expected.top() + expected.bottom() - found.top() - found.bottom())
-            / 2;
     double ratio = found.area() / expected.area();
-    return ratio < 0.5 || ratio > 2 ? 0 : 1 - distance / (2 * expected.longerSide());
+    return ratio < 0.5 || ratio > 2
+        ? 0
+        : 1 - Track.distance(expected, found) / (2 * expected.longerSide());
   }
 
   /** Two objects in one box keep their speeds, so that each finds its own box afterwards. */

@@ -54,11 +54,6 @@ public final class Model implements AutoCloseable {
   private boolean isClosed;
 
   /** For Coppice's own commands; other programs call {@link #open}. */
-  public Model(TrainedModel trained) {
-    this(trained, PhotoChecks.NONE);
-  }
-
-  /** For Coppice's own commands. */
   public Model(TrainedModel trained, PhotoChecks checks) {
     model = CompactModel.of(trained);
     this.checks = checks;

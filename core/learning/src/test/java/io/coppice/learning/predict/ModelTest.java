@@ -127,7 +127,7 @@ class ModelTest {
     }
     List<Double> loud = List.of(33.0, 33.0, 33.0);
     DataSpec signals = DataSpec.numbered(3).scaledBy(new PixelScaling(loud, loud));
-    assertThatThrownBy(() -> new Model(model(signals)).predict(image(1)))
+    assertThatThrownBy(() -> new Model(model(signals), PhotoChecks.NONE).predict(image(1)))
         .isInstanceOf(DataFormatException.class)
         .hasMessageContaining("with the means [33.0, 33.0, 33.0], not on images");
   }
@@ -186,7 +186,8 @@ class ModelTest {
             Mask.full(network.layout()),
             InitialParameters.of(network, 4),
             "",
-            List.of()));
+            List.of()),
+        PhotoChecks.NONE);
   }
 
   private PredictedData ofFile(Model model, String table) throws IOException {
