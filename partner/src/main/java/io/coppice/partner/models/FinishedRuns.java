@@ -4,6 +4,7 @@ import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.consent.PartnerHome;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Notes;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
@@ -158,7 +159,7 @@ final class FinishedRuns {
     RunDefinition run = view.run();
     Assessment assessment = Assessment.of(view);
     int round = chooseRound(view);
-    assessment.line().ifPresent(line -> say.accept(run.id() + ": " + line));
+    assessment.line().ifPresent(line -> say.accept(Notes.about(run.id(), line)));
     // The model that a run began with must not return after its owner has gone back from it.
     if (assessment.level() == Assessment.Level.USELESS
         || !run.algorithm().predictsAfter(run, round)
@@ -203,7 +204,7 @@ final class FinishedRuns {
     Lineage.Replay replay = provenance.replay(run, round);
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view);
     replay.growingSums().ifPresent(card::warn);
-    replay.growingSums().ifPresent(text -> say.accept(run.id() + ": Warning: " + text));
+    replay.growingSums().ifPresent(text -> say.accept("Warning: " + run.id() + ": " + text));
     try {
       Origin origin = provenance.trace(run);
       String sums =

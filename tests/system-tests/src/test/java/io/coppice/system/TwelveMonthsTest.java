@@ -114,7 +114,7 @@ class TwelveMonthsTest extends CoalitionStory {
     awaitEnd("tumours-10");
     awaitStatus("tumours-10", "The run made the model worse");
     for (Machine hospital : List.of(north, south)) {
-      joins.get(hospital).await("tumours-10: Warning: The run made the model worse");
+      joins.get(hospital).await("Warning: tumours-10: The run made the model worse");
       awaitChoice(hospital, "tumours-10");
     }
     joins.get(south).await("Are your labels swapped?");
