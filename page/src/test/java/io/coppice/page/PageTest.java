@@ -11,6 +11,7 @@ import com.microsoft.playwright.Locator;
 import com.microsoft.playwright.Page;
 import com.microsoft.playwright.Route;
 import com.microsoft.playwright.options.AriaRole;
+import com.microsoft.playwright.options.BoundingBox;
 import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
@@ -243,6 +244,24 @@ class PageTest {
       assertThat(troubles)
           .containsText(Pattern.compile("agent-1 .*trained only \\d+ % of the steps of round 1"));
       assertThat(page.locator("img[src=x]")).hasCount(0);
+    }
+  }
+
+  @Test
+  void aWarningComesBeforeTheScoreOnTheFirstScreen() throws Exception {
+    try (WrittenRun run = newRun("bad", 3);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      run.write(() -> run.evaluate(0.9));
+      IntStream.range(0, 3).forEach(_ -> run.playRound(0.3));
+      run.write(run::finish);
+      Page page = context.newPage();
+      page.setViewportSize(1200, 800);
+      page.navigate(address("run/bad"));
+      assertThat(page.locator(".warning")).containsText("The run made the model worse");
+      BoundingBox warning = page.locator(".warning").boundingBox();
+      assertThat(warning.y + warning.height)
+          .isLessThan(page.locator("h1").boundingBox().y)
+          .isLessThan(page.locator(".ruler").boundingBox().y);
     }
   }
 

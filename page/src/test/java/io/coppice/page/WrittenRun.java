@@ -145,6 +145,10 @@ final class WrittenRun implements AutoCloseable {
     }
   }
 
+  void finish() {
+    ledger(state.finishing(now(), ByteBuffer.allocate(32)));
+  }
+
   void evaluate(double accuracy) {
     metric(new RoundEvaluated(round(), "evaluator", 100, accuracy, 1 - accuracy, 1.0, 0.1, null));
   }

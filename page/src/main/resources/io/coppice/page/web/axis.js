@@ -22,6 +22,9 @@ export function positions(rounds, axis) {
   return rounds.map((round) => (axis.step ? (sum += axis.step(round)) : round.round));
 }
 
+/** The two ends of a horizontal axis, below bars. */
+export const scale = (from, to) => html`<span class="ends"><span>${from}</span> <span>${to}</span></span>`;
+
 export function axisChoice(chosen) {
   return html`
     <div class="choice" role="group" aria-label="Horizontal axis">

@@ -2,7 +2,7 @@
 
 import { html } from './lib/lit/lit-html.js';
 import { axisChoice, chosenAxis, positions } from './axis.js';
-import { bytes, count, percent, scoreText, sentenceCase, tick } from './text.js';
+import { bytes, count, percent, scoreText, sentenceCase, tick, ticks } from './text.js';
 import './curves.js';
 
 export const MOST_RUNS = 8;
@@ -16,7 +16,7 @@ export function compareView(live) {
     <main>
       <h1>${count(runs.length, 'run')}, side by side</h1>
       <section>
-        <header><h2>What they have learned</h2>${axisChoice(axis)}</header>
+        <header><h2>Test score and density</h2>${axisChoice(axis)}</header>
         <div class="pair">
           ${curve(runs, axis, sentenceCase(scoreName(runs)), 'score')}
           ${curve(runs, axis, 'Density', 'density')}
@@ -56,7 +56,7 @@ function curve(runs, axis, name, key) {
   return html`
     <figure>
       <figcaption>${name}</figcaption>
-      <coppice-curves role="img" aria-label=${name} .picture=${{ series, format: tick, label: axis.label }}></coppice-curves>
+      <coppice-curves role="img" aria-label=${name} .picture=${{ series, format: key === 'score' ? ticks(scoreName(runs)) : tick, label: axis.label }}></coppice-curves>
     </figure>
   `;
 }

@@ -1,6 +1,7 @@
 // Verifies a run and explains its rounds.
 
 import { html, svg, nothing } from './lib/lit/lit-html.js';
+import { scale } from './axis.js';
 import { choose, route } from './route.js';
 import { bytes, count, decimals, percent, roundName, sentenceCase } from './text.js';
 
@@ -24,9 +25,9 @@ export function proofView(live, redraw) {
   return html`
     <main class="proof">
       <p class="eyebrow"><a href=${`#/run/${id}`}>${id}</a></p>
+      ${status.warning ? html`<p class="warning"><strong>Warning:</strong> ${status.warning}</p>` : nothing}
       <h1>${verdict(proof)}</h1>
       <p class="lead">${evidence(proof)}</p>
-      ${status.warning ? html`<ul class="trouble"><li>${status.warning}</li></ul>` : nothing}
       <svg class="rings" aria-hidden="true">
         ${Array.from({ length: status.rounds - first }, (_, n) => {
           const x = `${(100 * n) / (status.rounds - first)}%`;
@@ -34,18 +35,19 @@ export function proofView(live, redraw) {
           return svg`<rect class=${n < proof.rounds ? 'holds' : ''} x=${x} width=${width} height="100%"></rect>`;
         })}
       </svg>
-      <p>
+      ${scale(roundName(first), roundName(status.rounds - 1))}
+      <p class="next">
         <button class="main" ?disabled=${proof.running} @click=${() => start(proof, redraw)}>
           ${proof.running ? 'Verifying …' : proof.result ? 'Verify again' : 'Verify now'}
         </button>
       </p>
       <section>
         <h2>Do not take this page’s word for it</h2>
-        <p class="lead">The same check, on a machine that you trust:</p>
+        <p class="lead">Run the same check on a machine that you trust:</p>
         <pre>coppice audit verify ${id} --bootstrap ${live.cluster.bootstrap} --registry ${live.cluster.registry}</pre>
         ${status.seal
           ? html`<p class="lead">The seal ${status.finishedAt ? 'of the run' : `after ${roundName(status.closedRounds - 1)}`} is
-              <code>${status.seal}</code>. Everybody who took part must see the same one.</p>`
+              <code>${status.seal}</code>. It is a hash of the whole run, so all participants must see the same one.</p>`
           : nothing}
       </section>
       ${explanation(status, first, round, proof.explained)}
@@ -73,7 +75,7 @@ function evidence({ result, rounds, running }) {
   }
   return html`${count(result.rounds, 'round')}, ${count(result.updates, 'update')}, ${count(result.masks, 'mask')}:
     recomputed from ${bytes(result.updateBytes)} of updates, bit for bit.
-    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>. Write it down.` : nothing}`;
+    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>. Compare it with the other participants.` : nothing}`;
 }
 
 async function start(its, redraw) {
@@ -122,14 +124,14 @@ function explanation(status, first, round, explained) {
 
 function answer(explained) {
   if (explained.facts) return facts(explained);
-  return html`<p class="lead">${explained.isUnknown ? 'This round is not closed.' : 'Reading the log …'}</p>`;
+  return html`<p class="lead">${explained.isUnknown ? 'This round has not finished.' : 'Reading the log …'}</p>`;
 }
 
 function facts({ round, facts: { closing, contributions, rejections, silent }, decision }) {
   return html`
     <p class="lead">
       ${sentenceCase(roundName(round))} was open for ${decimals(closing.seconds, 2)} s and closed with ${count(contributions.length, 'update')}
-      (<code>${closing.record}</code>).${silent.length ? ` Silent: ${silent.join(', ')}.` : ''}
+      (<code>${closing.record}</code>).${silent.length ? ` Missed the deadline: ${silent.join(', ')}.` : ''}
     </p>
     <div class="wide">
       <table>
@@ -145,14 +147,14 @@ function facts({ round, facts: { closing, contributions, rejections, silent }, d
         </tbody>
       </table>
     </div>
-    ${decision ? decided(decision) : html`<p class="lead">No mask was decided after it.</p>`}
+    ${decision ? decided(decision) : html`<p class="lead">The mask did not change after it.</p>`}
   `;
 }
 
 function decided(decision) {
   return html`
     <p class="lead">
-      Then mask ${decision.version} was decided: ${percent(decision.densityBefore)} of the weights became
+      Then mask ${decision.version} changed the density from ${percent(decision.densityBefore)} to
       ${percent(decision.densityAfter)}.
     </p>
   `;

@@ -2,13 +2,13 @@
 
 import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { repeat } from './lib/lit/directives/repeat.js';
-import { axisChoice, chosenAxis, positions } from './axis.js';
+import { axisChoice, chosenAxis, positions, scale } from './axis.js';
 import { choose, route } from './route.js';
 import { maskBits } from './masks.js';
 import { result } from './result.js';
 import { ruler } from './ruler.js';
 import { statisticsView } from './statistics.js';
-import { bytes, clock, count, decimals, isPlain, judged, percent, roughly, roundName, scoreText, sentenceCase, tick, time } from './text.js';
+import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, ticks, time } from './text.js';
 import './stool.js';
 import './curves.js';
 
@@ -31,7 +31,7 @@ export function runView(live, redraw) {
   return html`
     <main class="run">
       ${hero(live, status, run, moment, redraw)}
-      ${moment.hasBegun ? html`${curves(status, moment)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
+      ${moment.hasBegun && trains(status) ? html`${curves(status, moment)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
       ${status.state === 'finished' && status.density < 1 ? savings(result(id, 'savings', redraw)) : nothing}
       ${people(run, moment)} ${versions(status)}
       ${moment.hasBegun ? timeline(moment) : nothing}
@@ -76,6 +76,9 @@ function momentOf(live, status, run) {
  */
 const isTold = (mask, round) => mask?.origin !== 'initial_pruning' || round < 0;
 
+/** Other runs only add up statistics. */
+const trains = ({ network }) => network !== 'none';
+
 const prunes = ({ policy, density }) => density < 1 || policy !== 'none';
 
 /** The server sends no news about a run that stands still, so the browser's clock decides. */
@@ -88,10 +91,11 @@ function hero(live, status, run, moment, redraw) {
     <section class=${prunes(status) ? 'hero' : 'plain'}>
       <div class="words">
         <p class="eyebrow">${status.run} <span class=${`state ${standsStill(status, live.now()) ? 'stopped' : status.state}`}>${stateText(live, status)}</span></p>
+        ${status.warning ? html`<p class="warning"><strong>Warning:</strong> ${status.warning}</p>` : nothing}
         <h1>${headline(status, moment)}</h1>
         <div class="more">
           <p class="lead">${sentence(live, status, moment)} ${origin(status)} ${status.note}</p>
-          ${moment.hasBegun ? numbers(status, moment) : nothing} ${troubles(live, status, moment)}
+          ${troubles(live, status, moment)} ${moment.hasBegun && trains(status) ? numbers(status, moment) : nothing}
           ${status.protection
             ? html`<p class="noise">${status.protection.join(' ')} <strong>In this run, ${status.spent}.</strong></p>`
             : nothing}
@@ -149,11 +153,12 @@ function headline(status, { evaluated, hasBegun, mask, pinned }) {
     if (status.doing.endsWith('keepers')) return 'Waiting for keepers';
     return html`Waiting for agents: <em>${status.agents}</em> of ${status.expectedAgents} have joined`;
   }
+  if (!trains(status)) return 'Statistics';
   const first = status.initialPruning;
   if (!evaluated && first && !pinned) {
-    return html`${first.agent} cuts the first model down to <em>${roughly(first.density)}</em>`;
+    return html`${first.agent} prunes the initial model to <em>${roughly(first.density)}</em>`;
   }
-  if (!evaluated) return hasBegun ? 'No model was tested yet.' : 'The first round is being trained.';
+  if (!evaluated) return hasBegun ? 'No model has been tested yet.' : 'The first round is being trained.';
   const score = evaluated.score == null ? `Loss ${decimals(evaluated.loss, 3)}` : judged(status.scoreName, evaluated.score);
   if (!prunes(status)) return score;
   return mask.density === 1
@@ -162,24 +167,26 @@ function headline(status, { evaluated, hasBegun, mask, pinned }) {
 }
 
 function sentence(live, status, { hasBegun, number, pinned }) {
+  if (!trains(status)) return 'This run adds up statistics of the partners’ data, and trains no model.';
   if (!hasBegun && status.agents < status.expectedAgents) {
-    return `Then ${count(status.expectedAgents, 'agent')} train ${status.network} for ${count(status.rounds, 'round')}.`;
+    return `Then ${count(status.expectedAgents, 'agent')} will train the ${status.network} network for ${count(status.rounds, 'round')}.`;
   }
-  const after = !hasBegun || number < 0 ? '' : `After round ${number} of ${status.lastRoundNumber}. `;
-  const policies = { none: prunes(status) ? 'it keeps its pruned size' : 'nothing is pruned', units: 'whole neurons and channels are cut' };
-  const policy = policies[status.policy] ?? `${status.policy} decides what is cut and what grows again`;
+  const after = !hasBegun || number < 0 ? '' : ` These results are from round ${number}.`;
+  const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels' };
+  const policy = policies[status.policy] ?? `The policy ${status.policy} decides which weights are pruned`;
   const isMoving = live.connected && !standsStill(status, live.now());
   const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
-  return `${after}${count(status.agents, 'agent')} train ${status.network}; ${policy}.${left}`;
+  const train = status.state === 'finished' ? 'trained' : status.agents === 1 ? 'trains' : 'train';
+  return `${count(status.agents, 'agent')} ${train} the ${status.network} network. ${policy}.${after}${left}`;
 }
 
 function numbers(status, { round, evaluated, mask }) {
   const one = (name, value) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`;
   return html`
     <dl class="numbers">
-      ${answers(status, evaluated).map(([name, value]) => one(name, value))} ${one('loss', decimals(evaluated?.loss, 3))}
+      ${answers(status, evaluated).map(([name, value]) => one(name, value))} ${one('test loss', decimals(evaluated?.loss, 3))}
       ${prunes(status) ? one('density', percent(mask?.density, 2)) : nothing}
-      ${one('uploaded', round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
+      ${one('uploaded in this round', round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
       ${one('round time', round?.seconds === undefined ? '–' : `${decimals(round.seconds, 2)}\u00a0s`)}
     </dl>
   `;
@@ -191,13 +198,13 @@ function answers(status, evaluated) {
     const inUnit = (error) => `${Number(error.toPrecision(4)).toLocaleString('en')} ${status.unit}`.trim();
     return [
       ['mean absolute error', inUnit(evaluated.meanAbsoluteError)],
-      ['always the mean', inUnit(status.meanAbsoluteErrorOfMean)],
+      ['baseline: always the mean', inUnit(status.meanAbsoluteErrorOfMean)],
     ];
   }
-  const accuracy = [['accuracy', percent(evaluated?.accuracy, 2)]];
+  const accuracy = [['test accuracy', percent(evaluated?.accuracy, 2)]];
   return status.largestClass === undefined
     ? accuracy
-    : [...accuracy, [`always ${status.largestClass}`, percent(status.largestClassShare, 2)]];
+    : [...accuracy, [`baseline: always ${status.largestClass}`, percent(status.largestClassShare, 2)]];
 }
 
 /** The seconds that each agent trains: a mean over the last rounds up to the cursor. */
@@ -217,11 +224,10 @@ function troubles(live, status, { waiting }) {
   const missing = Object.entries(status.missing);
   const slow = Object.entries(status.slow);
   const isWaiting = waiting?.round >= 0 && (waiting.missing.length > 0 || waiting.unblinding);
-  if (missing.length + slow.length === 0 && !isWaiting && !status.warning) return nothing;
+  if (missing.length + slow.length === 0 && !isWaiting) return nothing;
   const more = status.missingNames - missing.length + status.slowNames - slow.length;
   return html`
     <ul class="trouble">
-      ${status.warning ? html`<li>${status.warning}</li>` : nothing}
       ${isWaiting ? html`<li class=${live.now() > waiting.deadlineAt || standsStill(status, live.now()) ? '' : 'waiting'}>${waitingText(waiting, live.now())}</li>` : nothing}
       ${missing.map(([name, why]) => html`<li><strong>${name}</strong> ${why}</li>`)}
       ${slow.map(([name, how]) => html`<li class="waiting"><strong>${name}</strong> ${how}</li>`)}
@@ -250,12 +256,12 @@ function legend({ mask, before }) {
     <span><i class="key pruned"></i> pruned</span>
     ${before
       ? html`
-          <span><i class="key removed"></i> ${number(mask.removed)} cut</span>
-          <span><i class="key regrown"></i> ${number(mask.regrown)} grown again</span>
+          <span><i class="key removed"></i> ${number(mask.removed)} removed</span>
+          <span><i class="key regrown"></i> ${number(mask.regrown)} regrown</span>
           <span>after ${roundName(mask.effectiveRound - 1)}</span>
         `
       : nothing}
-    <p>Every ring is a layer of the model, every ray a unit, and every leaf an agent that trains it.</p>
+    <p>Each ring is a layer, each ray a neuron or channel, each leaf an agent.</p>
   `;
 }
 
@@ -305,14 +311,14 @@ function curves(status, moment) {
   return html`
     <section>
       <header>
-        <h2>What it has learned</h2>
+        <h2>Results on test data</h2>
         ${axisChoice(axis)}
       </header>
       <div class="pair">
-        ${curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', isPlain(status.scoreName) ? (score) => decimals(score, 2) : tick)}
+        ${curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', ticks(status.scoreName))}
         ${curve('Loss', 'loss', '--bark', (loss) => decimals(loss, 2))}
       </div>
-      ${marks.length === 0 ? nothing : html`<p>Dashed lines: ${moment.closed.flatMap((round) => round.change ?? []).slice(-MOST_CHANGES).join(' ')}</p>`}
+      ${marks.length === 0 ? nothing : html`<p class="noise">Dashed lines mark outages of partners:</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MOST_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
       ${moment.pinned ? nothing : recall(status)}
       ${table(status, moment.closed)}
     </section>
@@ -324,7 +330,7 @@ function recall({ classes = [] }) {
   if (classes.length === 0 || classes.length > MOST_CLASSES) return nothing;
   return html`
     <dl class="people">
-      ${classes.map(({ name, samples, recall: share }) => html`<div><dt>${percent(share, 0)} of ${name}</dt><dd>recognised, of ${count(samples, 'sample')}</dd></div>`)}
+      ${classes.map(({ name, samples, recall: share }) => html`<div><dt>${percent(share, 0)} of ${name}</dt><dd>recall, on ${count(samples, 'test sample')}</dd></div>`)}
     </dl>
   `;
 }
@@ -369,6 +375,7 @@ function layers(run, moment) {
   return html`
     <section>
       <h2>Density of each layer</h2>
+      <p class="noise">The share of active weights, from 0&nbsp;% at the bottom of a band to 100&nbsp;% at its top.</p>
       <ul class="layers">
         ${run.about.layers.map((layer, l) => {
           const share = (mask) => mask.kept[l] / layer.weights;
@@ -390,6 +397,7 @@ function layers(run, moment) {
             </li>
           `;
         })}
+        <li>${scale(roundName(first), roundName(last))}</li>
       </ul>
     </section>
   `;
@@ -397,7 +405,7 @@ function layers(run, moment) {
 
 // Agents
 
-const FATES = { c: 'counted', r: 'reported', a: 'asked', x: 'rejected', s: 'silent', '-': 'not asked' };
+const FATES = { c: 'contributed', r: 'submitted', a: 'training', x: 'rejected', s: 'missed the deadline', '-': 'absent or not selected' };
 
 const byName = new Intl.Collator('en', { numeric: true }).compare;
 
@@ -431,7 +439,7 @@ function versions(status) {
 
 // Rounds
 
-const PHASES = ['train', 'wait and send', 'aggregate', 'decide'];
+const PHASES = ['train', 'wait and send', 'aggregate', 'decide on the mask'];
 
 /** When the phases of a round ended, in seconds after its opening. */
 function phases(round) {
@@ -467,6 +475,7 @@ function timeline(moment) {
             </li>
           `;
         })}
+        <li>${scale('0 s', `${decimals(longest, 2)} s`)}</li>
       </ol>
     </section>
   `;
@@ -477,7 +486,7 @@ function timeline(moment) {
 function ledger(run) {
   return html`
     <section>
-      <h2>The ledger</h2>
+      <h2>Events in the ledger</h2>
       <ol class="ledger" tabindex="0">
         ${repeat(
           run.ledger.toReversed(),

@@ -1,7 +1,8 @@
 // Runs that continue from each other: where each one began, and where it ended.
 
 import { html, svg, nothing } from './lib/lit/lit-html.js';
-import { scoreText } from './text.js';
+import { scale } from './axis.js';
+import { judged, scoreText } from './text.js';
 
 const NEWEST_RUNS = 12;
 const LEAST_SPAN = 0.1; // of the scale; on a smaller one, chance would look like a trend
@@ -21,14 +22,17 @@ function section(series) {
   const runs = series.slice(-NEWEST_RUNS);
   const scores = runs.flatMap((run) => [run.firstScore, run.score]).filter((score) => score != null);
   const [low, high] = [Math.min(...scores), Math.max(...scores)];
-  const x = (score) => `${50 + (94 * (score - (low + high) / 2)) / Math.max(LEAST_SPAN, high - low)}%`;
+  const span = Math.max(LEAST_SPAN, high - low) / 0.94;
+  const from = Math.min(1 - span, (low + high - span) / 2); // no score is above 1
+  const x = (score) => `${(100 * (score - from)) / span}%`;
+  const name = runs.findLast((run) => run.scoreName)?.scoreName;
   return html`
     <section class="series">
       <header>
         <h2>The series of ${series[0].run}</h2>
-        <p class="keys"><span>○ first model</span><span>● newest model</span></p>
+        <p class="keys"><span>○ before the run</span><span>● after it</span></p>
       </header>
-      <ol>${runs.map((run) => row(run, x))}</ol>
+      <ol>${runs.map((run) => row(run, x))}${scores.length ? html`<li>${scale(judged(name, from), scoreText(name, from + span))}</li>` : nothing}</ol>
     </section>
   `;
 }

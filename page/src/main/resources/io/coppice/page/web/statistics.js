@@ -35,6 +35,7 @@ function figure(column, rows) {
 function histogram({ name, bars, quartiles: [lower, median, upper] }) {
   const most = Math.max(...bars.map((bar) => bar.rows));
   return html`
+    <p>${count(most, 'row')}</p>
     <svg viewBox=${`0 0 ${bars.length} 1`} preserveAspectRatio="none" role="img" aria-label=${`Histogram of ${name}`}>
       ${bars.map(
         (bar, b) => svg`

@@ -8,6 +8,7 @@ const WOOD = 0.7; // of the radius; the rest is for the shoots
 const PITH = 0.03;
 const SMALL_LAYERS = 0.6; // exponent: 1 would give every weight the same area
 const GOLDEN = 2.399963;
+const MOST_LABELLED = 20; // with more agents, only those in trouble get a name
 const MOST_NAMED = 60;
 const PACE_PAUSE = 2_000; // milliseconds between pictures that differ in the agents' pace only
 
@@ -202,7 +203,9 @@ export class Stool extends HTMLElement {
     const agents = names.length;
     const centre = size / 2;
     const rim = WOOD * centre;
-    const room = centre - rim;
+    const isLabelled = agents <= MOST_LABELLED;
+    const pixel = size / this.clientWidth;
+    const room = centre - rim - (isLabelled ? 16 * pixel : 0);
     const width = Math.min(0.4 * room, (1.5 * Math.PI * rim) / agents);
     const isNamed = agents <= MOST_NAMED;
     const longest = Math.max(...paces);
@@ -214,24 +217,31 @@ export class Stool extends HTMLElement {
       const fate = fates[a] ?? '-';
       const length = room * (paces[a] ? 0.5 + 0.4 * (paces[a] / longest) : 0.55);
       const bend = agents > 100 ? 0 : 0.22 * width * Math.sin(GOLDEN * a);
+      context.save(); // it may clip
       this.drawShoot(context, fate, length, width, bend);
-      if (isNamed && 'xs'.includes(fate)) {
-        this.drawName(context, names[a], fate === 'x' ? 0.6 * length : 0.3 * room, a / agents >= 0.5);
+      context.restore();
+      if (isLabelled) {
+        const isBelow = Math.abs((a + 0.5) / agents - 0.5) < 0.25;
+        context.translate(0, -0.92 * room - 9 * pixel);
+        context.rotate(isBelow ? Math.PI : 0);
+        this.drawName(context, names[a], 'center', Math.min(24, 200 / agents));
+      } else if (isNamed && 'xs'.includes(fate)) {
+        const isLeft = a / agents >= 0.5;
+        context.translate(0, fate === 'x' ? -0.6 * length : -0.3 * room);
+        context.rotate(isLeft ? Math.PI / 2 : -Math.PI / 2);
+        this.drawName(context, names[a], isLeft ? 'right' : 'left', 12);
       }
       context.restore();
     }
   }
 
-  /** Writes a name outwards, from left to right. */
-  drawName(context, name, distance, isLeft) {
+  drawName(context, name, align, most) {
     const size = this.canvas.width / this.clientWidth;
-    context.translate(0, -distance);
-    context.rotate(isLeft ? Math.PI / 2 : -Math.PI / 2);
     context.font = `${13 * size}px ${getComputedStyle(this).fontFamily}`;
-    context.textAlign = isLeft ? 'right' : 'left';
+    context.textAlign = align;
     context.textBaseline = 'middle';
     context.fillStyle = this.colour('--ink');
-    context.fillText(name.length > 12 ? `${name.slice(0, 11)}…` : name, 0, 0);
+    context.fillText(name.length > most ? `${name.slice(0, most - 1)}…` : name, 0, 0);
   }
 
   /** A shoot that grows up from the origin. Shape and colour mean the same. */

@@ -10,7 +10,7 @@ export function decimals(number, digits) {
 export const percent = (share, digits = 1) =>
   share == null ? '–' : `${decimals(100 * share, digits)}\u00a0%`;
 
-export const isPlain = (name) => name === 'R²' || name === 'AUC';
+const isPlain = (name) => name === 'R²' || name === 'AUC';
 
 /** A score in the usual way: R² and AUC as numbers, shares in percent. */
 export const scoreText = (name, score, digits = 1) => (isPlain(name) ? decimals(score, digits + (name === 'AUC' ? 2 : 1)) : percent(score, digits));
@@ -23,6 +23,9 @@ export const roughly = (density) => percent(density, density < 0.1 ? 1 : 0);
 
 /** A percentage for an axis, without needless digits. */
 export const tick = (share) => `${Math.round(1000 * share) / 10}\u00a0%`;
+
+/** How to label the axis of a score. */
+export const ticks = (name) => (isPlain(name) || name === 'score' ? (score) => decimals(score, 2) : tick);
 
 /** A whole number, in groups of three digits. */
 const grouped = (number) => String(number).replace(/\B(?=(\d{3})+$)/g, ',');

@@ -25,15 +25,21 @@ final class CardPage {
 
   private final StringBuilder html = new StringBuilder(Resources.text(CardPage.class, "card.html"));
 
+  /** The name of the predicted number, with its unit. */
+  private String target;
+
   String of(JsonNode card, String summary, List<String> warnings) {
     JsonNode data = card.path("data");
     JsonNode columns = data.path("columns");
+    target =
+        data.path("label").asText("value")
+            + data.at("/target/unit").asText().replaceFirst(".+", " ($0)");
     add(
         "<p class=soft>Model card%s</p>",
-        card.has("own") ? ". Your own copy: it has figures of your data." : "");
-    add("<h1>%s</h1><p>%s</p>", card.path("run"), summary);
+        card.has("own") ? ". Your own copy: it includes results on your data." : "");
+    add("<h1>%s</h1>", card.path("run"));
     warnings.forEach(warning -> add("<p class=warning>%s</p>", warning));
-    add("<dl>");
+    add("<p>%s</p><dl>", summary);
     fact(
         "Predicts",
         data.path("label").asText("label")
@@ -42,7 +48,7 @@ final class CardPage {
                 ? "a number " + data.at("/target/unit").asText().replaceFirst(".+", "in $0")
                 : list(data.path("classes"), JsonNode::asText)));
     fact(
-        "From",
+        "Inputs",
         columns.isEmpty()
             ? list(card.path("input"), JsonNode::asText).replace(",", " x")
                 + " values (channels, height, width)"
@@ -56,11 +62,13 @@ final class CardPage {
                         + (one.has("samples")
                             ? " (" + Figures.count(one.get("samples").asInt(), "sample") + ")"
                             : ""))
-            + (card.path("secureAggregation").asBoolean()
-                ? ". Secure aggregation hides how many samples each has."
-                : ""));
+            + (card.path("trainedIn")
+                    .asText(card.path("run").asText())
+                    .equals(card.path("run").asText())
+                ? ""
+                : ", in the earlier run " + card.get("trainedIn").asText()));
     if (columns.isEmpty() && card.at("/input/1").asInt() > 1) {
-      fact("Sees", seen(card));
+      fact("Field of view", seen(card));
     }
     int window = card.at("/input/2").asInt();
     fact("Window", columns.isEmpty() || window < 2 ? "" : window + " successive rows");
@@ -70,25 +78,36 @@ final class CardPage {
         card.path("network").asText()
             + ", "
             + Figures.count(card.path("activeParameters").asLong(), "active parameter"));
+    size(card);
     add("</dl>");
-    results(
-        "On your data",
-        card.path("own"),
-        card.at("/own/unseen").asBoolean()
-            ? ""
-            : "If the model has trained on them, they flatter it.");
+    JsonNode own = card.path("own");
+    boolean isUnseen = own.path("unseen").asBoolean();
+    if (isUnseen) {
+      results("On your test data", own, "");
+    }
     results(
         "On the run's test data",
         card.path("public"),
-        "The log reports these figures; no audit covers them."
+        "The operator or the agents measured these results; an audit cannot verify them."
             + (card.at("/public/choseRound").asBoolean() ? " " + RunView.CHOSEN_BY_SCORE : "")
-            + (card.has("adapted") ? " They are of the common model." : "")
+            + (card.has("adapted") ? " They describe the common model, before it was adapted." : "")
             + (card.at("/public/prunedSince").asBoolean()
                 ? " The model was pruned once more after this test."
                 : ""));
+    if (own.path("training").asBoolean()) {
+      results(
+          "On your training data",
+          own,
+          "If the model was trained on them, expect worse results on new data.");
+    } else if (!isUnseen) {
+      results(
+          "On your data",
+          own,
+          "If the model was trained on any of them, expect worse results on new data.");
+    }
     if (!card.has("own")) {
       add(
-          "<p class=soft>The log has only totals. For thresholds, calibration and the full confusion matrix, add <code>--data</code> when you fetch the model.</p>");
+          "<p class=soft>To compare thresholds and to see the calibration, add <code>--data</code> with labelled samples to <code>coppice result</code> or <code>coppice model export</code>.</p>");
     }
     savings(card.path("pruning"));
     add("<h2>Privacy and origin</h2><dl>");
@@ -96,20 +115,36 @@ final class CardPage {
       fact(
           "Updates",
           card.get("secureAggregation").asBoolean()
-              ? "Secure aggregation: the log shows only their sums."
-              : "Open: readers of the log see each agent's updates.");
+              ? "Secure aggregation: the log shows only the sums of the partners' updates."
+              : "No secure aggregation: anyone who reads the log sees each agent's updates.");
     }
     fact(
-        "Records",
+        "Training data",
         card.path("privacy").asText().isEmpty()
-            ? "No differential privacy: the model, and above all the log of its run, may reveal single records."
+            ? "No differential privacy: the model may reveal individual records, and the log of its run even more so."
             : card.get("privacy").asText());
     fact("Lineage", list(card.path("lineage"), JsonNode::asText).replace(", ", " ← "));
-    fact("Seal", card.path("seal").asText());
-    fact("SHA-256", card.path("sha256").asText());
+    fact("Seal of the run", card.path("seal").asText());
+    fact("SHA-256 of the file", card.path("sha256").asText());
     fact("Verification", card.path("verification").asText());
-    fact("The run", card.path("assessment").asText());
+    fact("Remarks", card.path("assessment").asText());
     return html + "</dl>\n";
+  }
+
+  private void size(JsonNode card) {
+    double density = card.path("density").asDouble(Double.NaN);
+    if (!Double.isNaN(density)) {
+      fact(
+          "Density",
+          density == 1
+              ? "100 %, not pruned"
+              : Figures.decimals(100 * density, 1) + " % of the weights are left after pruning");
+    }
+    fact("File size", Figures.bytes(card.path("bytes").asLong()));
+    fact(
+        "Time per answer",
+        Figures.digits(1000 * card.path("secondsPerAnswer").asDouble(), 2)
+            + " ms or less with Coppice, on the machine that wrote this card");
   }
 
   private void savings(JsonNode savings) {
@@ -140,12 +175,19 @@ final class CardPage {
       return;
     }
     add(
-        "<h2>%s</h2><p class=soft>%,d samples. %s Brackets and bars are 95 %% confidence intervals for independent samples.</p><dl>",
+        "<h2>%s</h2><p class=soft>%,d samples. %s Brackets and error bars show 95 %% confidence intervals, assuming independent samples.</p><dl>",
         title, test.path("samples").asInt(), caveat);
     fact("Accuracy", estimate(test.path("accuracy")));
     fact("Mean absolute error", estimate(test.path("meanAbsoluteError")));
-    fact("Guessing", number(test.path("guessing")));
-    fact("Mean probability", number(test.path("meanConfidence")));
+    fact(
+        "Baseline",
+        test.has("guessing")
+            ? number(test.get("guessing"))
+                + (test.has("accuracy")
+                    ? ", by always predicting the most frequent class"
+                    : ", by always predicting the mean")
+            : "");
+    fact("Mean confidence", number(test.path("meanConfidence")));
     fact("AUC", number(test.path("auc")));
     fact(
         "Left out",
@@ -177,7 +219,7 @@ final class CardPage {
 
   private void thresholds(JsonNode label) {
     add(
-        "<figure><figcaption>With <code>coppice predict --threshold %s=P</code>, this class is the answer from probability P.</figcaption>",
+        "<figure><figcaption>With <code>coppice predict --threshold %s=P</code>, this class is predicted once its probability reaches P.</figcaption>",
         label.path("name"));
     add(
         "<table><tr class=soft><th>threshold P<th>recall of %s<th>precision<th>overall accuracy",
@@ -195,7 +237,7 @@ final class CardPage {
 
   private void confusion(JsonNode counts, JsonNode classes) {
     add(
-        "<figure><figcaption>Confusion matrix: true classes in rows, answers in columns.</figcaption><table class=matrix><tr><th>");
+        "<figure><figcaption>Confusion matrix: number of samples by true class (rows) and predicted class (columns).</figcaption><table class=matrix><tr><th>");
     classes.forEach(one -> add("<th>%s", one.path("name")));
     for (int row = 0; row < classes.size(); row++) {
       add("<tr><th>%s", classes.get(row).path("name"));
@@ -224,9 +266,9 @@ final class CardPage {
    <svg viewBox='-16 -110 128 126' role=img aria-label='Reliability diagram'>
    <path d='M0 -100V0H100'/><path d='M0 0L100 -100' stroke-dasharray='2'/>
    <text x=50 y=14>%s</text><text x=50 y=-11 transform='rotate(-90)'>%s</text>""",
-        areNumbers ? "answers too high" : "is too sure",
-        areNumbers ? "predicted" : "probability of the answer",
-        areNumbers ? "observed" : "share of right answers");
+        areNumbers ? "predicts too much" : "is overconfident",
+        areNumbers ? "predicted " + target : "predicted probability",
+        areNumbers ? "observed " + target : "observed accuracy");
     for (int at = 0; at <= 100; at += 50) {
       add(
           "<text x=%d y=8>%s</text><text x=%1$d y=-5 transform='rotate(-90)'>%2$s</text>",
@@ -285,12 +327,12 @@ final class CardPage {
     if (card.at("/data/classes")
         .valueStream()
         .anyMatch(name -> name.asText().equals(Images.BACKGROUND))) {
-      return "a square around one object. It fails on cameras that gave no photos.";
+      return "A square around one object. The model is unreliable on cameras that supplied no training photos.";
     }
     double ratio = 16.0 / 9 * card.at("/input/1").asInt() / card.at("/input/2").asInt();
     return card.at("/data/pictures/fit").asText("crop").equals("crop")
-        ? "the middle of a picture, or of a region that you name. Of a 16:9 frame, %d %% is cut off."
+        ? "The middle of a picture, or of a region that you name. Of a 16:9 frame, %d %% is cut off."
             .formatted(Math.round(100 * (1 - Math.min(ratio, 1 / ratio))))
-        : "the whole picture, or a region that you name.";
+        : "The whole picture, or a region that you name.";
   }
 }

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.engine.KernelPolicy;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
@@ -18,6 +19,7 @@ import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.predict.Model;
 import io.coppice.learning.predict.PhotoChecks;
 import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.training.Predictor;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.user.CoppiceVersion;
@@ -57,6 +59,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern THRESHOLD = Pattern.compile("(.+)=(\\d*\\.?\\d+)");
+  private static final Duration TIMED = Duration.ofMillis(200);
   private static final Duration OLD = Duration.ofDays(183);
 
   /** With fewer test samples, even the standard error of the accuracy may exceed 0.05. */
@@ -70,9 +73,10 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
             .put("round", model.round())
             .put("network", model.architecture().network())
             .put("activeParameters", model.mask().activeParameters())
+            .put("density", model.mask().density())
             .put("answer", "most probable")
             .put("privacy", model.privacy())
-            .put("verification", "Not verified; 'coppice result' does that.");
+            .put("verification", "Not verified. To verify the run, use 'coppice result'.");
     json.set("data", model.data().toJson());
     Architecture network = model.architecture();
     json.putArray("input").add(network.channels()).add(network.height()).add(network.width());
@@ -96,16 +100,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     run.lineage(log.runs()).forEach(json.putArray("lineage")::add);
     json.put("secureAggregation", run.isPrivate())
         .put("differentialPrivacy", run.hasDifferentialPrivacy());
-    ArrayNode trainers = json.putArray("trainers");
-    if (run.isPrivate()) {
-      run.partnersOf(view.agents()).stream()
-          .sorted()
-          .forEach(name -> trainers.addObject().put("name", name));
-    } else {
-      view.agents()
-          .forEach(
-              name -> trainers.addObject().put("name", name).put("samples", view.samplesOf(name)));
-    }
+    card.nameTrainers(log, view, model.round());
     Optional<MetricsSummary> verdict =
         view.round(model.round())
             .flatMap(RoundProgress::verdict)
@@ -128,11 +123,38 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
         || (assessment.isWarning() && !isBest)) {
       card.warn(assessment.text());
     } else if (verdict.isEmpty()) {
-      card.warn("The run has not tested this model.");
+      card.warn("This model was not evaluated on test data during its run.");
     } else {
       json.put("assessment", assessment.text());
     }
     return card;
+  }
+
+  /** The model that a run began with was trained by an earlier run, or outside of Coppice. */
+  private void nameTrainers(Log log, RunView view, int round) {
+    RunDefinition run = view.run();
+    ArrayNode trainers = json.putArray("trainers");
+    if (round < 0) {
+      run.continuesFrom()
+          .ifPresent(
+              from ->
+                  log.runs().stream()
+                      .takeWhile(earlier -> !earlier.id().equals(run.id())) // no circles
+                      .filter(earlier -> earlier.id().equals(from.getRun()))
+                      .forEach(
+                          earlier -> nameTrainers(log, RunView.of(log, earlier), from.getRound())));
+      return;
+    }
+    json.put("trainedIn", run.id());
+    if (run.isPrivate()) {
+      run.partnersOf(view.agents()).stream()
+          .sorted()
+          .forEach(name -> trainers.addObject().put("name", name));
+    } else {
+      view.agents()
+          .forEach(
+              name -> trainers.addObject().put("name", name).put("samples", view.samplesOf(name)));
+    }
   }
 
   /**
@@ -148,7 +170,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
         return new ModelCard(OnnxFile.read(real), json, Optional.empty());
       }
       return of(OnnxFile.read(file))
-          .warn("The card beside the model is of another one, so age and accuracy are unknown.");
+          .warn(
+              "The card file belongs to another model, so this model's age and accuracy are unknown.");
     } catch (IOException e) {
       return of(OnnxFile.read(file))
           .warn("The model came without a readable card, so its age and accuracy are unknown.");
@@ -315,15 +338,17 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     return "Model of run %s, %s%s."
         .formatted(
             model.run(),
-            model.round() < 0 ? "as it began" : "after round " + model.round(),
+            model.round() < 0 ? "before its first round" : "after round " + model.round(),
             test().has("accuracy") || test().has("meanAbsoluteError")
                 ? ": %s on %s%s%s"
                     .formatted(
                         score,
                         Figures.count(test().path("samples").asInt(), "test sample"),
-                        test().path("choseRound").asBoolean() ? " that also chose the round" : "",
+                        test().path("choseRound").asBoolean()
+                            ? ", which were also used to choose the round"
+                            : "",
                         json.has("adapted") && !test().has("unseen")
-                            ? ", before it was adapted"
+                            ? ", measured before it was adapted"
                             : "")
                 : "");
   }
@@ -357,7 +382,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
   public List<String> notes(Instant now) {
     List<String> notes = new ArrayList<>(List.of(summary()));
     if (accuracy().isPresent() && test().path("samples").asInt() < FEW) {
-      notes.add("So few test samples cannot show whether its probabilities are right.");
+      notes.add(
+          "There were too few test samples to check whether its probabilities are calibrated.");
     }
     json.path("thresholds")
         .forEachEntry(
@@ -381,9 +407,27 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     return writeBeside(file);
   }
 
+  /** The fastest answer within a moment. Java may get faster after that. */
+  private double secondsPerAnswer() {
+    try (Predictor predictor = CompactModel.of(model).predictor(1, KernelPolicy.USUAL)) {
+      predictor.read(new float[model.architecture().stack().input().size()]);
+      long fastest = Long.MAX_VALUE;
+      long end = System.nanoTime() + TIMED.toNanos();
+      for (int done = 0; done < 1000 && (done < 2 || System.nanoTime() < end); done++) {
+        long start = System.nanoTime();
+        predictor.compute();
+        fastest = Math.min(fastest, System.nanoTime() - start);
+      }
+      return fastest / 1e9;
+    }
+  }
+
   /** Writes the card for a file that holds the model, and returns the page. */
   public Path writeBeside(Path file) throws IOException {
-    String text = json.put("sha256", digest(file)).toPrettyString();
+    if (!json.has("secondsPerAnswer")) {
+      json.put("secondsPerAnswer", secondsPerAnswer());
+    }
+    String text = json.put("bytes", Files.size(file)).put("sha256", digest(file)).toPrettyString();
     String html = new CardPage().of(JSON.readTree(text), summary(), warnings());
     Path page = Path.of(file + ".card.html");
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));

@@ -164,7 +164,7 @@ final class FinishedRuns {
     if (assessment.level() == Assessment.Level.USELESS
         || !run.algorithm().predictsAfter(run, round)
         || (round < 0 && (Lineage.hasPublicStart(run) || store.bestOf(series).isPresent()))) {
-      say.accept("Run " + run.id() + " gives you no new model.");
+      say.accept("Run " + run.id() + " produced no better model, so nothing changes for you.");
       return true;
     }
     try {

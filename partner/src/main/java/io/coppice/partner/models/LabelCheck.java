@@ -102,7 +102,7 @@ public final class LabelCheck {
   }
 
   static String warning(String run, String what) {
-    return "%s The model of %s %s. Only you are told.".formatted(WARNING, run, what);
+    return "%s The model of %s %s. Nobody else sees this warning.".formatted(WARNING, run, what);
   }
 
   /** Among more than two classes, only the confusion matrix shows which ones are swapped. */

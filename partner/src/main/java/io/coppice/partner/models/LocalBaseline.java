@@ -135,7 +135,7 @@ public final class LocalBaseline {
     if (count > 0 && others.size() > 0) {
       TrainedModel model = TrainedModels.of(log, run, TrainedModels.best(log, view));
       say.accept(
-          "%s has %s on your %s, and %s on the others."
+          "%s has %s on your %s, and %s on your earlier data."
               .formatted(
                   run.id(),
                   new Predictions(model, fresh).score(),
@@ -144,9 +144,9 @@ public final class LocalBaseline {
       TrainedModel alone =
           model.with(run.architecture(), Mask.full(run.layout()), alone(run, others));
       say.accept(
-          "A model of your earlier data alone has "
+          "A model trained only on your earlier data has "
               + new Predictions(alone, fresh).score()
-              + " on the new ones.");
+              + " on the new samples.");
     }
   }
 

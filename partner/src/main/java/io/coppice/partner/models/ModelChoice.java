@@ -50,10 +50,13 @@ record ModelChoice(
     doubt.ifPresent(
         why ->
             say.accept(
-                "Skipped testing and adapting " + common.model().run() + " on your data: " + why));
+                "Skipped testing and personalising "
+                    + common.model().run()
+                    + " on your data, because "
+                    + why));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
-      common.testOn(own, isUnseen);
+      test(common);
     }
     Optional<String> objection = old.flatMap(card -> objection(card, common, canCompare));
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
@@ -70,7 +73,7 @@ record ModelChoice(
     boolean waits = canCompare && !isUnseen && best.filter(store::isAdapted).isPresent();
     if (waits) {
       say.accept(
-          "%s is the new common model. Your adapted model stays current until this one is adapted, too."
+          "%s is the new common model. Your adapted model stays current until personalisation has finished."
               .formatted(store.file(name)));
     } else {
       settle(name, "common", objection.or(() -> loss));
@@ -81,9 +84,11 @@ record ModelChoice(
     ModelCard adapted = canCompare ? adaptation.get().map(common::adapted).orElse(null) : null;
     objection =
         objection.or(
-            () -> unless(store.bestOf(series).equals(settled), "was ready only after your choice"));
+            () ->
+                unless(
+                    store.bestOf(series).equals(settled), "was not ready when you chose a model"));
     if (adapted != null) {
-      adapted.testOn(own, isUnseen);
+      test(adapted);
       settle(
           store.addAdapted(name, adapted, common),
           "adapted",
@@ -93,11 +98,16 @@ record ModelChoice(
     }
   }
 
+  private void test(ModelCard card) {
+    card.testOn(own, isUnseen);
+    card.json().withObjectProperty("own").put("training", !isUnseen);
+  }
+
   private void settle(String name, String kind, Optional<String> objection) {
     Optional<String> best = store.bestOf(series);
     say.accept(
         objection.isPresent() && best.isPresent()
-            ? "Model %s stays, because %s %s. 'coppice model use %2$s' takes it anyway."
+            ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
                 .formatted(best.get(), name, objection.get())
             : promote(name, kind));
     store.updateSharedCopy().ifPresent(say);
@@ -119,7 +129,11 @@ record ModelChoice(
       Stream.of(store.file(name), store.common(name)).distinct().forEach(OnnxFile::read);
       return true;
     } catch (DataFormatException e) {
-      say.accept("Model " + name + " no longer counts: " + e.getMessage());
+      say.accept(
+          "Model "
+              + name
+              + " cannot be read, so it is left out of the comparison: "
+              + e.getMessage());
       return false;
     }
   }
@@ -127,17 +141,22 @@ record ModelChoice(
   private Optional<String> doubt(TrainedModel judge, TrainedModel offered) {
     try {
       if (new Predictions(offered, own).labelled().length == 0) {
-        return Optional.of("they have no label that it knows.");
+        return Optional.of("none of your labels is a class of the model.");
       }
       Optional<List<Integer>> pair = new Predictions(judge, own).swappedLabels();
       pair.ifPresent(
           two ->
               say.accept(
-                  LabelCheck.warning(judge.run(), "takes two of your classes for each other")
+                  LabelCheck.warning(judge.run(), "mixes up two of your classes")
                       + LabelCheck.remedy(judge.data(), two, own)));
-      return pair.map(_ -> "two of your classes look swapped.");
+      return pair.map(
+          two ->
+              "your labels %s and %s look swapped."
+                  .formatted(
+                      judge.data().classes().get(two.getFirst()),
+                      judge.data().classes().get(two.getLast())));
     } catch (IllegalArgumentException e) {
-      return Optional.of(e.getMessage());
+      return Optional.of("they do not fit the model: " + e.getMessage());
     }
   }
 
@@ -147,10 +166,10 @@ record ModelChoice(
     DataSpec after = offered.model().data();
     if (!before.label().equals(after.label())
         || before.target().isPresent() != after.target().isPresent()) {
-      return Optional.of("predicts something else");
+      return Optional.of("predicts a different target");
     }
     if (!after.classes().containsAll(before.classes())) {
-      return Optional.of("lacks some of its classes");
+      return Optional.of("lacks some of the current model's classes");
     }
     // Offsets shift all probabilities, which a score may not show. Runs with noise have none.
     if (after.classes().equals(before.classes())

@@ -47,7 +47,7 @@ public record ModelStore(PartnerHome home) {
       List<Path> found = paths.filter(ModelStore::isHome).sorted().toList();
       if (found.size() > 1) {
         throw UserError.badInput(
-            "Several partners are here: %s; change into the directory of one.",
+            "This directory has several partners: %s. Change into the directory of one.",
             Figures.list(found, 5));
       }
       return found.stream().findFirst().map(ModelStore::in);
@@ -83,7 +83,7 @@ public record ModelStore(PartnerHome home) {
         .orElseThrow(
             () ->
                 UserError.failed(
-                    "You have no current model yet; 'coppice join' keeps one after the first good run."));
+                    "You have no current model yet; 'coppice join' stores one after the first successful run."));
   }
 
   /**
@@ -136,7 +136,9 @@ public record ModelStore(PartnerHome home) {
   public List<String> otherSeries() {
     return best().stream()
         .filter(name -> !name.equals(current()))
-        .map("You have another series; 'coppice model use %s' changes to it."::formatted)
+        .map(
+            "You also have models of another series of runs. To switch, run 'coppice model use %s'."
+                ::formatted)
         .toList();
   }
 

@@ -21,7 +21,8 @@ record Origin(String series, Trust trust) {
     NOBODY("Its initial weights were traced back to a seed or the pretrained MobileNet."),
     KEEPERS("For the links to earlier runs, you rely on the signatures of their keepers."),
     OWNER("It descends from weights that you accepted when asked, or with 'coppice model use'."),
-    OPERATOR("It descends from unverified weights of the operator, whom you trust with that.");
+    OPERATOR(
+        "It descends from unverified weights from the operator, which you have chosen to trust.");
 
     final String sentence;
 

@@ -111,7 +111,7 @@ public record Personalisation(
     Dataset all = RareValueSuppression.withoutWildValues(run.fit(own));
     Datasets.Parts parts = Datasets.holdOut(all);
     if (parts.test().size() == 0) {
-      throw new DataFormatException("The samples are too few to hold some out.");
+      throw new DataFormatException("There are too few samples to set some aside for validation.");
     }
     Dataset tested = test.map(run::fit).orElse(parts.test());
     Dataset train = test.isPresent() ? all : parts.train();

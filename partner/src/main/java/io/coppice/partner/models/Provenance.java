@@ -116,7 +116,7 @@ public record Provenance(PartnerHome home, Log log) {
       String gap =
           run.continuesFrom()
               .map(from -> "continues run " + from.getRun() + ", which the log lacks.")
-              .orElse("began with weights of the operator, whom you do not trust with that.");
+              .orElse("began with weights of the operator, which you have not agreed to trust.");
       boolean isApproved =
           run.continuesFrom().isEmpty() && new ConsentPolicy(home).state().runs().isApproved(run);
       origin = origin.needing(isApproved ? Trust.OWNER : operator("Run " + run.id() + " " + gap));

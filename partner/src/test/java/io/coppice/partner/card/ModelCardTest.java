@@ -16,6 +16,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.predict.Model;
+import io.coppice.run.user.Figures;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -119,6 +120,27 @@ class ModelCardTest {
   }
 
   @Test
+  void warningsComeBeforeScoresAndTestsBeforeTrainingData() throws IOException {
+    ModelCard card = card(1).warn("It is bad.");
+    Path rows = Files.writeString(directory.resolve("own.csv"), "x,label\n1,<script>\n-3,well\n");
+    card.testOn(Datasets.open(rows, Split.TEST), false);
+    card.json().set("public", card.json().get("own").deepCopy());
+    card.json().withObjectProperty("own").put("training", true);
+    Path file = directory.resolve("m.onnx");
+
+    assertThat(card.write(file))
+        .content(UTF_8)
+        .containsSubsequence(
+            "It is bad.",
+            "accuracy 1.00",
+            "Density<dd>100 %",
+            "File size<dd>" + Figures.bytes(Files.size(file)),
+            "Time per answer<dd>0.",
+            "On the run's test data",
+            "On your training data");
+  }
+
+  @Test
   void aWrongThresholdIsRefused() {
     assertThatThrownBy(() -> card(1).setThreshold("0.2")).hasMessageContaining("write CLASS=P");
     assertThatThrownBy(() -> card(1).setThreshold("ill=0.2")).hasMessageContaining("no class ill");
@@ -149,6 +171,6 @@ class ModelCardTest {
     assertThat(ModelCard.read(file).notes(late).getLast()).contains("200 days old");
 
     OnnxFile.write(card(2).model(), "0", file);
-    assertThat(ModelCard.read(file).notes(late).getLast()).contains("of another one");
+    assertThat(ModelCard.read(file).notes(late).getLast()).contains("belongs to another model");
   }
 }

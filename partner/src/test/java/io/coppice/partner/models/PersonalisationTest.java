@@ -91,7 +91,7 @@ class PersonalisationTest {
     assertThat(saved.parameters())
         .isEqualTo(found.model().parameters())
         .isNotEqualTo(common.parameters());
-    assertThat(saved.privacy()).doesNotContain("Epsilon").contains("Nothing protects");
+    assertThat(saved.privacy()).doesNotContain("Epsilon").contains("can reveal");
   }
 
   @Test

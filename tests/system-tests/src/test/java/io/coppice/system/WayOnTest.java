@@ -45,6 +45,10 @@ class WayOnTest extends CoalitionStory {
     awaitEnd("first-2");
     assertThat(command("audit verify first-2")).containsPattern("The link to round .* is verified");
     assertThat(status("first-2").get("density").asDouble()).isLessThan(0.5);
+    command("model export first-2 --round=-1 --out", operator.file("start.onnx"));
+    assertThat(operator.file("start.onnx.card.html"))
+        .content()
+        .contains("Trained by<dd>east, north, south, west, in the earlier run first\n");
     assertThat(operator.start("invite", "--withdraw", "west").exitCode()).isNotZero();
   }
 }

@@ -95,7 +95,7 @@ public record TrainedModel(
   /** The model after a partner has trained it further on its own data. */
   public TrainedModel adapted(float[] own) {
     String warning =
-        "This model is adapted to one partner's data. Nothing protects those in it, and the run's"
+        "This model is adapted to one partner's data. It can reveal these data, and the run's"
             + " proof does not cover it.";
     return new TrainedModel(
         run, round, maskVersion, architecture, loss, data, mask, own, warning, offsets);
