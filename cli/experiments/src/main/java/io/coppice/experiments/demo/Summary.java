@@ -115,7 +115,10 @@ record Summary(
         .flatMap(MetricsSummary::recall)
         .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(details::println);
-    view.mask().ifPresent(mask -> print(view, mask, out, details));
+    view.bestRound()
+        .map(RoundProgress::mask)
+        .or(view::mask)
+        .ifPresent(mask -> print(view, mask, out, details));
     (savings.rows().isEmpty() ? out : details)
         .printf(
             "All agents together sent %s and read %s, in %s.%n",
