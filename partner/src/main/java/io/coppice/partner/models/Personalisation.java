@@ -134,7 +134,8 @@ public record Personalisation(
     float[] alone = test.isPresent() ? solo.finish(baseline, all) : baseline.model();
     // A demo may have drawn its test data from the same table.
     boolean isSeparate = test.filter(other -> other.grouping() != own.grouping()).isPresent();
-    if (!isSeparate && !areNewCases(tested, train)) {
+    boolean areSamePeople = named(tested, train, true) > 0.5;
+    if ((!isSeparate || areSamePeople) && !areNewCases(tested, train)) {
       return compare(common, alone, Optional.empty(), tested, test.isPresent());
     }
     float[] together = common.parameters();
@@ -169,11 +170,16 @@ public record Personalisation(
 
   /** Whether nearly all samples are of named people who are not in the training data. */
   private static boolean areOthers(Dataset tested, Dataset train) {
+    return named(tested, train, false) >= 0.9;
+  }
+
+  /** The share of the tested samples whose named people are in the training data, or are not. */
+  private static double named(Dataset tested, Dataset train, boolean areKnown) {
     Set<Long> known = IntStream.range(0, train.size()).mapToObj(train::person).collect(toSet());
     return IntStream.range(0, tested.size())
-            .filter(i -> tested.isNamed(i) && !known.contains(tested.person(i)))
+            .filter(i -> tested.isNamed(i) && known.contains(tested.person(i)) == areKnown)
             .count()
-        >= 0.9 * tested.size();
+        / (double) tested.size();
   }
 
   /**

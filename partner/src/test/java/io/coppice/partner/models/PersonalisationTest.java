@@ -130,6 +130,7 @@ class PersonalisationTest {
     assertThat(of(patients(1000, "date", days, _ -> false), null).keepsAdapted()).isTrue();
     assertThat(of(named(1000, "P", 100), null).keepsAdapted()).isTrue();
     assertThat(of(named(1000, "P", 3), null).needsEvidence()).isTrue();
+    assertThat(of(named(1000, "P", 3), named(500, "P", 3)).needsEvidence()).isTrue();
     assertThat(of(named(1000, "P", 3), named(500, "Q", 2)).keepsAdapted()).isFalse();
   }
 

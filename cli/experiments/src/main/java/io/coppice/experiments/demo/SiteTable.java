@@ -57,8 +57,11 @@ final class SiteTable {
   SiteTable(Log log, RunView view, LocalData data, Path directory) throws InterruptedException {
     this.directory = directory;
     RunDefinition run = view.run();
-    // Not the best one, which the test data have chosen.
     TrainedModel common = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());
+    if (view.resultRound() != common.round()) {
+      remarks.add(
+          "This table uses the last round's model, because the test data have chosen the best one.");
+    }
     float[] initial = Personalisation.initial(log, run);
     Map<String, Dataset> tests = data.testBySite();
     Map<String, Dataset> sites = data.trainBySite();

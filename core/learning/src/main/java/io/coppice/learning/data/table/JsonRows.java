@@ -33,10 +33,6 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   /** As in text files. */
   private static final int MOST_KEYS = 16_384;
 
-  static JsonRows open(Path file) throws IOException {
-    return open(file, true);
-  }
-
   /**
    * @param isAlone false for one of several files, which may well hold a single record
    */
