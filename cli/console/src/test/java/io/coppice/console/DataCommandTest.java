@@ -118,8 +118,8 @@ class DataCommandTest {
     assertThat(run.err()).isEmpty();
     assertThat(run.out())
         .contains("network mlp")
-        .contains("classes benign, malignant, shares [0.627, 0.373], columns 30 values")
-        .containsPattern("rounds +30 +a small table");
+        .contains("classes benign, malignant, shares [0.627, 0.373], 30 columns")
+        .containsPattern("rounds +30 +\\(a small table");
   }
 
   @Test

@@ -124,7 +124,7 @@ class OddTablesTest {
     LocalData data = demo("by:hospital", draft);
     assertThat(data.share(define(data, draft))).hasSize(sites);
     assertThat(data.notes(define(data, draft.set("agents.expected=3"))))
-        .anyMatch(note -> note.startsWith(sites + " sites share 3 agents"));
+        .anyMatch(note -> note.startsWith("Warning: " + sites + " sites share 3 agents"));
   }
 
   @Test

@@ -112,10 +112,20 @@ public final class SettingsText {
               text ->
                   lines.merge(
                       group,
-                      setting.key().substring(dot + 1) + " " + text,
+                      phrase(setting.key().substring(dot + 1), text),
                       (before, more) -> before + ", " + more));
     }
     return lines;
+  }
+
+  private static String phrase(String key, String text) {
+    return switch (key) {
+      case "label" -> "predicts '" + text + "'";
+      case "cost" -> "cost model '" + text + "'";
+      case "columns", "trusted-keys" -> text.replaceFirst("^(\\d+) \\w+$", "$1 " + key);
+      case "file" -> "initial weights in " + text;
+      default -> key + " " + text;
+    };
   }
 
   /**

@@ -421,7 +421,7 @@ class RunDraftTest {
                 Optional.empty(),
                 Optional.empty()));
     assertThat(SettingsText.description(run).get("data"))
-        .startsWith("label finding, classes no, yes, often");
+        .startsWith("predicts 'finding', classes no, yes, often");
   }
 
   @Test
