@@ -5,7 +5,6 @@ import java.io.PrintWriter;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jline.utils.AttributedString;
-import org.jline.utils.AttributedStyle;
 
 /**
  * The output of every command. Records, files and names are written by strangers, so nothing in
@@ -15,8 +14,8 @@ import org.jline.utils.AttributedStyle;
  */
 public final class PlainWriter extends PrintWriter {
 
-  private static final AttributedStyle WARNING =
-      AttributedStyle.BOLD.foreground(AttributedStyle.RED);
+  /** Bold and red. The partners' archive has no library for terminals. */
+  private static final String WARNING = "\033[1;31m%s\033[0m";
 
   private final Set<String> held = new LinkedHashSet<>();
   private boolean isHolding;
@@ -47,7 +46,8 @@ public final class PlainWriter extends PrintWriter {
     } else if (isHolding) {
       held.add(line);
     } else {
-      line.lines().forEach(part -> println(new AttributedString(part, WARNING)));
+      String text = PlainText.lines(line);
+      printRaw(isTerminal() ? WARNING.formatted(text) : text);
     }
   }
 
@@ -71,11 +71,20 @@ public final class PlainWriter extends PrintWriter {
   /** Prints a line, on a terminal in its colours. */
   public void println(AttributedString line) {
     String text = PlainText.line(line.toString());
-    if (text.contentEquals(line) && System.console() != null && System.console().isTerminal()) {
+    if (text.contentEquals(line) && isTerminal()) {
       text = line.toAnsi();
     }
+    printRaw(text);
+  }
+
+  private static boolean isTerminal() {
+    return System.console() != null && System.console().isTerminal();
+  }
+
+  private void printRaw(String line) {
+    String text = line + System.lineSeparator();
     super.write(text, 0, text.length());
-    println();
+    flush();
   }
 
   /** Replaces the line that the cursor is in, and returns to its start. */
