@@ -148,8 +148,8 @@ public final class RunStarter {
     draft = data.isPresent() ? suit(draft, id, data.get()) : DataDefaults.ofModel(draft);
     TrainingRun run = complete(draft, id);
     var weights = draft.weights(run);
-    fitAndExplain(draft, run, List.of());
-    return publish(run, weights, data);
+    fitAndExplain(draft, run);
+    return publish(run, weights, data, List.of());
   }
 
   Optional<RunDefinition> startNext(RunDraft given, NextRun next)
@@ -163,8 +163,8 @@ public final class RunStarter {
     Set<String> lost = lostIds();
     TrainingRun run = complete(draft, draft.runId().orElseGet(() -> next.id(lost, notes::add)));
     var weights = next.addWeights(run);
-    fitAndExplain(draft, run, next.runs());
-    return publish(run, weights, data);
+    fitAndExplain(draft, run);
+    return publish(run, weights, data, next.runs());
   }
 
   /** Follows what the partners require. */
@@ -225,28 +225,24 @@ public final class RunStarter {
     return draft.complete().setRunId(id).setCreatedAt(Instant.now()).build();
   }
 
-  private void fitAndExplain(RunDraft draft, TrainingRun run, List<RunDefinition> earlier) {
+  private void fitAndExplain(RunDraft draft, TrainingRun run) {
     if (coalition.isPresent()) {
       CoalitionDefaults.fitDeadline(draft, run);
     }
     draft.aboutNetwork().ifPresent(notes::add);
     notes.forEach(out::println);
     TrainingDefaults.explain(choices, draft, run, out, details);
-    SettingsText.summary(RunDefinition.of(run, 0)).forEach(out::println);
-    out.println();
-    if (RunDefinition.hasDifferentialPrivacy(run)) {
-      tellOfNoise(RunDefinition.of(run, 0), earlier);
-    } else if (run.getPrivacy() != null) {
-      tellOfNoNoise(RunDefinition.of(run, 0));
-    }
   }
 
   private Optional<RunDefinition> publish(
-      TrainingRun run, IntFunction<List<CheckpointShard>> weights, Optional<Path> data)
+      TrainingRun run,
+      IntFunction<List<CheckpointShard>> weights,
+      Optional<Path> data,
+      List<RunDefinition> earlier)
       throws IOException, InterruptedException {
     if (options.dryRun()) {
-      out.println("The definition is valid:");
-      describe(run);
+      out.println("The definition is valid.");
+      describe(run, earlier);
       return Optional.empty();
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(sizing));
@@ -264,10 +260,8 @@ public final class RunStarter {
     }
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
       RunDefinition defined = log.define(run, weights);
-      out.printf(
-          "Run %s is defined. It starts when %d agents have joined.%n",
-          defined.id(), run.getParticipation().getExpectedAgents());
-      describe(run);
+      out.printf("Run %s is defined. It starts as soon as its agents have joined.%n", defined.id());
+      describe(run, earlier);
       return Optional.of(defined);
     }
   }
@@ -400,6 +394,7 @@ public final class RunStarter {
   }
 
   private void tellOfNoise(RunDefinition run, List<RunDefinition> earlier) {
+    out.println();
     PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
     if (run.mayLackKeepers()) {
       out.println(RunStatus.patience(run));
@@ -407,7 +402,7 @@ public final class RunStarter {
       details.println(
           "With three partners, each round waits for all, because a sum of two would show each the other's update.");
     }
-    out.printf("%s%n%n", noise.allowance(NoiseDefaults.totalEpsilon(run.definition())));
+    out.println(noise.allowance(NoiseDefaults.totalEpsilon(run.definition())));
   }
 
   private void tellOfNoNoise(RunDefinition run) {
@@ -418,7 +413,6 @@ public final class RunStarter {
           "Owners may be asked first, because these settings are not the defaults: %s.%n",
           Figures.list(deviations, 10));
     }
-    out.println();
   }
 
   /** Some clusters allow only small records. */
@@ -446,7 +440,14 @@ public final class RunStarter {
             UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }
 
-  private void describe(TrainingRun run) {
+  private void describe(TrainingRun run, List<RunDefinition> earlier) {
+    RunDefinition read = RunDefinition.of(run, 0);
+    SettingsText.summary(read).forEach(out::println);
+    if (read.hasDifferentialPrivacy()) {
+      tellOfNoise(read, earlier);
+    } else if (read.isPrivate()) {
+      tellOfNoNoise(read);
+    }
     SettingsText.description(run)
         .forEach((label, text) -> details.printf("  %-12s%s%n", label, text));
   }

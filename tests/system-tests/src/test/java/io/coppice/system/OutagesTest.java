@@ -45,7 +45,7 @@ class OutagesTest extends CoalitionStory {
     joins.get(partner("west")).kill();
 
     assertThat(train("stay", " --rounds 30"))
-        .contains("people of 4 agents", "If 4 of the 5 partners are there");
+        .contains("people from 4 agents", "If 4 of the 5 partners are there");
     awaitRound("stay", 1);
     joins.get(partner("east")).kill();
     awaitStatus("stay", "It waits for east;");

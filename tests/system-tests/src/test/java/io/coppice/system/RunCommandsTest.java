@@ -65,7 +65,7 @@ class RunCommandsTest {
     assertThat(start.err()).isEmpty();
     assertThat(start.exitCode()).isZero();
     assertThat(start.out())
-        .containsPattern("^(This run is too short for PruneFL.*\\R)?Run " + id + " is defined")
+        .startsWith("Run " + id + " is defined")
         .contains("coppice run watch " + id + " --bootstrap");
     return cluster.kafka().find(Optional.of(id)).orElseThrow();
   }
@@ -174,7 +174,9 @@ class RunCommandsTest {
     assertThat(watch.out())
         .contains("round 5 (100 %): accuracy")
         // Six rounds may be too few to recover from two cuts.
-        .containsPattern("Run pruned is finished\\.\\R(Warning: The pruned model .*\\R)?\\z");
+        .containsPattern(
+            "Run pruned is finished\\.\\RIts best model has accuracy .*\\R+To verify .*\\R"
+                + "  coppice result pruned .*\\R+(Warning: The pruned model .*\\R)?\\z");
     assertThat(log.events(RunStopped.class)).hasSize(1);
     assertThat(log.events(RunResumed.class)).hasSize(1);
     cluster.finish(sparse);
@@ -186,7 +188,7 @@ class RunCommandsTest {
     assertThat(run("list").out().lines())
         .first()
         .asString()
-        .containsSubsequence("run", "state", "round", "agents", "density", "accuracy", "defined");
+        .containsSubsequence("run", "state", "round", "agents", "density", "score", "defined");
     assertThat(run("list").out()).containsPattern("pruned +finished +6/6 +3/3 +0\\.\\d{4} +\\d");
     JsonNode list = json(run("list", "--json"));
     assertThat(list.findValuesAsText("run")).contains("plain", "sparse", "pruned");
@@ -323,7 +325,7 @@ class RunCommandsTest {
     CommandRun dry =
         CommandRun.of("run", "start", "--no-privacy", "--file", file.toString(), "--dry-run");
     assertThat(dry.exitCode()).isZero();
-    assertThat(dry.out()).startsWith("The definition is valid:").contains("rounds 3");
+    assertThat(dry.out()).startsWith("The definition is valid.").contains("rounds 3");
   }
 
   @Test

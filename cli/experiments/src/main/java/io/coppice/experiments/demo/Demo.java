@@ -323,7 +323,7 @@ public record Demo(
           result.violation(),
           fault -> UserError.failed("The run is NOT verified: " + fault.getMessage()));
       say(
-          "Verified: the audit has recomputed the model from %s in the log, bit for bit.",
+          "Verified: %s in the log give exactly this model, bit for bit.",
           Figures.count(result.updates(), "update"));
     }
   }
