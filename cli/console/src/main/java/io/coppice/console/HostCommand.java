@@ -51,7 +51,7 @@ final class HostCommand extends Subcommand {
     LogFile.open(directory.resolve(HostServices.LOG_FILE));
     var options = new Host.Options(Optional.ofNullable(port), test, Optional.ofNullable(cluster));
     if (cluster == null) {
-      out.printf("Starting in %s; this takes some seconds ...%n", directory);
+      out.printf("Starting in %s; this takes a few seconds ...%n", directory);
     }
     try (StopSignal stop = new StopSignal();
         Host host = Host.start(coalition, options)) {
@@ -63,7 +63,7 @@ final class HostCommand extends Subcommand {
             "%nInvite them in another terminal:%n  %s invite PARTNER PARTNER ...%n",
             Shell.coppice());
       }
-      out.println("Ctrl-C ends it. A new start continues where this one stops.");
+      out.println("Ctrl-C ends it. The same command resumes where it stopped.");
       while (!stop.await(Duration.ofSeconds(1))) {
         host.services().checkAggregator();
         for (Host.Rollback rollback : host.newRollbacks()) {

@@ -69,10 +69,10 @@ record BenchmarkTable(PrintWriter out, Subject subject) {
     Dataset data = subject.data();
     long unknown = IntStream.range(0, data.size()).filter(i -> !data.isKnown(i)).count();
     if (unknown == data.size()) {
-      out.println("Nobody knows the right answers, so these cannot be counted.");
+      out.println("The samples have no labels, so there is no accuracy.");
     } else if (unknown > 0) {
       out.printf(
-          "%s of %s samples have no right answer that the model knows, so they do not count.%n",
+          "%s of %s samples have no label that the model knows, so they do not count.%n",
           count(unknown), count(data.size()));
     }
   }

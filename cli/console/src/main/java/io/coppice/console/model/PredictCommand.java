@@ -195,7 +195,7 @@ public final class PredictCommand extends Subcommand {
     boolean namesObjects = model.filter(own -> own.card().model().namesObjects()).isPresent();
     if (objects == null && namesObjects) {
       err.println(
-          "The model has the class background, so it names what moves; --no-objects turns that off.");
+          "The model has the class 'background', so it tracks and classifies moving objects; --no-objects turns that off.");
     }
     VideoOptions options =
         new VideoOptions(
@@ -394,6 +394,6 @@ public final class PredictCommand extends Subcommand {
             answers.writeTo(target);
           }
         });
-    out.printf("%s has all answers.%n", predictions);
+    out.printf("All predictions are in %s.%n", predictions);
   }
 }

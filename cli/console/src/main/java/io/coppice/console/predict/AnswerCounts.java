@@ -48,7 +48,7 @@ public final class AnswerCounts {
             Figures.count(answered),
             Figures.count(answered + unanswered.sum()),
             warned.sum() == 0 ? "" : ", " + Figures.count(warned.sum()) + " of them with a warning",
-            unanswered.sum() == 0 ? "" : " For the others, the column warning gives the reason.");
+            unanswered.sum() == 0 ? "" : " For the others, the column 'warning' gives the reason.");
   }
 
   /** Serves {@code /health} and {@code /prometheus}. */

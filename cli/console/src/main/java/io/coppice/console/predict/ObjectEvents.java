@@ -125,13 +125,13 @@ final class ObjectEvents {
     }
     if (blindFrames > 0) {
       sentences.add(
-          "Nothing was looked for in %s that were black, or had mostly changed."
+          "Skipped %s that were black, or in which most of the picture changed."
               .formatted(Figures.count(blindFrames, "frame")));
     }
     crops.ifPresent(
         own ->
             sentences.add(
-                "Saved the crops of %s. Move wrong and unsorted ones into the folder of their class, and check the folder background."
+                "Saved the crops of %s. Move wrong and unsorted ones into the folder of their class, and check the folder 'background'."
                     .formatted(Figures.count(own.saved(), "new track"))));
     return sentences;
   }

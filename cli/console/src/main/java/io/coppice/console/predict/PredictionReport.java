@@ -93,7 +93,7 @@ public final class PredictionReport {
     }
     if (opened.namesObjects()) {
       notes.add(
-          "The model names the crop of one object. It finds objects only in a --video; in a photo, name their regions.");
+          "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
     }
     return notes;
   }
@@ -163,7 +163,7 @@ public final class PredictionReport {
         Arrays.stream(labelled).filter(i -> !data.className(i).equals(Images.BACKGROUND)).toArray();
     if (data.areResizable() && objects.length > 0 && objects.length < labelled.length) {
       notes.add(
-          "On the %s that are no background: %s."
+          "On the %s that are not background: %s."
               .formatted(Figures.count(objects.length), answers.score(objects)));
     }
     count(
@@ -196,12 +196,12 @@ public final class PredictionReport {
     double confidence = answers.meanConfidence(samples);
     if (Math.abs(confidence - accuracy) > Predictions.tolerance(samples.length)) {
       notes.add(
-          "Warning: The answers have a mean probability of %s, but the accuracy %s is %s. The model is too %s, or the data have drifted."
+          "Warning: The predictions have a mean probability of %s, but the accuracy %s is %s. The model is %s, or the data have drifted."
               .formatted(
                   Figures.decimals(confidence, 2),
                   where,
                   Figures.decimals(accuracy, 2),
-                  confidence > accuracy ? "sure" : "unsure"));
+                  confidence > accuracy ? "overconfident" : "underconfident"));
     }
   }
 }

@@ -47,7 +47,7 @@ final class RunArchiveCommand extends Subcommand {
         "Deleted from the log: %s. The brokers remove their files within minutes.%n",
         Figures.bytes(result.deletedBytes()));
     for (String id : result.inTheWay()) {
-      out.printf("More goes when run %s is archived to %s, too.%n", id, archive);
+      out.printf("More space is freed once run %s is archived to %s, too.%n", id, archive);
     }
   }
 }

@@ -115,12 +115,12 @@ class PredictionReportTest {
   void driftAndWrongProbabilitiesAreTold() throws IOException {
     PredictionReport usual = of("crp,oxygen\n" + "8,mask\n12,None\n".repeat(250));
     assertThat(usual.notes(OptionalDouble.of(0.7))).noneMatch(note -> note.contains("Warning"));
-    assertThat(usual.notes(OptionalDouble.of(0.67)).getLast()).contains("0.73", "0.67", "too sure");
+    assertThat(usual.notes(OptionalDouble.of(0.67)).getLast()).contains("0.73", "0.67", "overconfident");
     assertThat(
             of("crp,oxygen,label\n" + "12,mask,ill\n".repeat(99))
                 .notes(OptionalDouble.of(0.73))
                 .toString())
-        .contains("crp from 10 to 12", "accuracy 1.0000", "too unsure");
+        .contains("crp from 10 to 12", "accuracy 1.0000", "underconfident");
   }
 
   @Test

@@ -94,7 +94,7 @@ final class Pretrained {
     Optional<Path> copy = draft.text(FILE).map(Path::of);
     byte[] bytes =
         copy.isEmpty()
-            ? makers.read("train from nothing with --model lenet5")
+            ? makers.read("train from scratch with --model lenet5")
             : makers
                 .readCopy(copy.get())
                 .orElseThrow(

@@ -48,7 +48,7 @@ public final class Solve extends NetworkAlgorithm {
   public static final String NAME = "solve";
 
   /** The way on for those who need gradient steps. */
-  public static final String OTHERWISE = "--model lenet5 trains a network from nothing instead.";
+  public static final String OTHERWISE = "--model lenet5 trains a network from scratch instead.";
 
   /** The value of the number 1 in a sum. */
   private static final double UNIT = 0x1p-20;
