@@ -96,7 +96,8 @@ class DemoLogTest {
       String headline = aModelOfTheLogPredicts(data, figures.get("rounds"));
       anExportedModelPredictsAsThatOfTheLog(data, headline);
       assertThat(trained.out())
-          .contains("ONNX file has " + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
+          .containsPattern(
+              "ONNX file +" + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
 
       writeAnUnreadableSubmission();
       CommandRun undisturbed = onLog("audit", "verify");

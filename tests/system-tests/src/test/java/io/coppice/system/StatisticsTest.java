@@ -75,12 +75,12 @@ class StatisticsTest extends CoalitionStory {
     joins.get(north).await("uses 100 of your 110 samples");
     assertThat(operator.run("statistics", "--data", "north.csv")).contains("300 rows");
 
-    assertThat(joins.values())
-        .allSatisfy(
-            join ->
-                assertThat(join.output())
-                    .contains("from heart-1-statistics; recomputed here")
-                    .doesNotContain(QUESTION));
+    for (Machine hospital : joins.keySet()) {
+      assertThat(joins.get(hospital).output()).doesNotContain(QUESTION);
+      assertThat(homeOf(hospital).file("readings").toFile().listFiles())
+          .as("the consent to a preprocessing that the partner has recomputed from the statistics")
+          .anySatisfy(file -> assertThat(file).content().contains("follows from "));
+    }
     write(north.file("patients.csv"), HEAD, more); // just before the run
     assertThat(train("--run grown")).contains("400 rows");
     for (Machine.Command join : joins.values()) {

@@ -115,7 +115,8 @@ class PredictionReportTest {
   void driftAndWrongProbabilitiesAreTold() throws IOException {
     PredictionReport usual = of("crp,oxygen\n" + "8,mask\n12,None\n".repeat(250));
     assertThat(usual.notes(OptionalDouble.of(0.7))).noneMatch(note -> note.contains("Warning"));
-    assertThat(usual.notes(OptionalDouble.of(0.67)).getLast()).contains("0.73", "0.67", "overconfident");
+    assertThat(usual.notes(OptionalDouble.of(0.67)).getLast())
+        .contains("0.73", "0.67", "overconfident");
     assertThat(
             of("crp,oxygen,label\n" + "12,mask,ill\n".repeat(99))
                 .notes(OptionalDouble.of(0.73))
