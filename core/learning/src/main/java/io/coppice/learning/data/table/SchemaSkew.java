@@ -26,6 +26,7 @@ public final class SchemaSkew {
   /** Partners differ, but their means are rarely this many deviations apart. */
   private static final double FAR = 6;
 
+  private static final double FEW_UNKNOWN = 0.01;
   private static final double MANY_UNKNOWN = 0.05;
 
   /** Data have left the knots if this share of them is outside by this share of the range. */
@@ -57,6 +58,13 @@ public final class SchemaSkew {
       if (column.isPresent()
           && feature instanceof Feature.Category(String name, List<String> values)) {
         Vocabulary known = new Vocabulary(values);
+        int unknown = column.get().count(Predicate.not(known::contains));
+        if (unknown > 0 && unknown < FEW_UNKNOWN * column.get().size()) {
+          notes.addItem(
+              "Rare categories that the run does not know are treated as 'other': %s.",
+              format("%s (%,d of the rows)", name, unknown));
+          continue;
+        }
         List<String> words =
             column.get().counts().entrySet().stream()
                 .filter(word -> !known.contains(word.getKey()))
