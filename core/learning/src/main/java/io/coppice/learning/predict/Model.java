@@ -46,6 +46,7 @@ public final class Model implements AutoCloseable {
   private final PhotoChecks checks;
   private final RowReader reader;
   private final RowEncoder encoder;
+  private final int window;
 
   /** The features that tell an unknown photo. */
   private final int[] used;
@@ -59,6 +60,10 @@ public final class Model implements AutoCloseable {
     this.checks = checks;
     reader = new RowReader(model.data());
     encoder = new RowEncoder(model.data());
+    window =
+        columns().isEmpty()
+            ? 0
+            : model.architecture().stack().input().size() / model.data().inputs();
     used =
         checks.known().isEmpty()
             ? new int[0]
@@ -121,9 +126,7 @@ public final class Model implements AutoCloseable {
 
   /** The successive rows that make one sample: 1, more for a time series, or 0 without a table. */
   public int window() {
-    return columns().isEmpty()
-        ? 0
-        : model.architecture().stack().input().size() / model.data().inputs();
+    return window;
   }
 
   /**
@@ -144,7 +147,6 @@ public final class Model implements AutoCloseable {
    * @throws DataFormatException if a column is absent, or the model takes another number of rows
    */
   public Prediction predict(List<? extends Map<String, ? extends @Nullable Object>> rows) {
-    int window = window();
     if (window == 0) {
       throw new DataFormatException("The model takes images or arrays, not rows of a table.");
     }
