@@ -12,6 +12,7 @@ import io.coppice.schemas.TopicCatalogue;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
+import io.coppice.testing.Tools;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -325,6 +326,23 @@ class TopicPredictionTest {
     awaitAnswers(5);
 
     assertThat(column("p_ill")).containsExactly("null", "null", "0.7311", "0.7311", "0.2689");
+  }
+
+  @Test
+  void theEventsOfAVideoGoToATopic() throws Exception {
+    Tools.need(partner.type("ffmpeg -version").exitCode() == 0, "ffmpeg");
+    createTopics("camera", 2);
+    partner.shell(
+        "ffmpeg -v error -f lavfi -i color=gray:s=320x180:r=10:d=4 -f lavfi -i color=white:s=30x30"
+            + " -filter_complex 'overlay=x=t*90-120:y=70:shortest=1' yard.mp4");
+
+    partner.shell(
+        "coppice predict --video yard.mp4 --objects --predictions kafka://%s/camera-out"
+            .formatted(brokers));
+    awaitAnswers(2);
+
+    assertThat(column("event")).startsWith("appears", "leaves");
+    assertThat(answers).allMatch(answer -> answer.key.equals("yard.mp4"));
   }
 
   @Test
