@@ -105,6 +105,10 @@ public final class PredictCommand extends Subcommand {
       throw UserError.badInput(
           "--objects, --annotate and --crops need --video; in photos, name a --region.");
     }
+    if (kafkaConfig != null && !isTopic(data) && !isTopic(predictions)) {
+      throw UserError.badInput(
+          "--kafka-config needs a topic; write it as kafka://HOST:PORT/TOPIC in --data or --predictions.");
+    }
     if (video != null) {
       answerVideo();
     } else if (isTopic(data)) {

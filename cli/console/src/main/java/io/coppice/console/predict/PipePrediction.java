@@ -72,8 +72,12 @@ public final class PipePrediction {
         bad++;
       }
     }
-    return (good > 0) == (bad > 0)
-        && (!records.hasHeader() || predictor.reader.read(records.header()).absent().isEmpty());
+    try {
+      return (good > 0) == (bad > 0)
+          && (!records.hasHeader() || predictor.reader.read(records.header()).absent().isEmpty());
+    } catch (DataFormatException e) {
+      return false; // the header has a column twice
+    }
   }
 
   /**

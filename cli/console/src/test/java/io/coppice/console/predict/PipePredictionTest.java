@@ -2,6 +2,7 @@ package io.coppice.console.predict;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.console.CommandRun;
 import io.coppice.learning.data.table.TableOptions;
@@ -240,6 +241,19 @@ class PipePredictionTest {
   }
 
   @Test
+  void theNextFileOfAPipeMayHaveAnotherOrder() throws IOException {
+    assertThat(pipe("crp,oxygen\n12,mask\noxygen,crp\nmask,8\n"))
+        .endsWith("1,ill,0.7311,0.2689,", "2,well,0.2689,0.7311,");
+  }
+
+  @Test
+  void twoValuesForOneColumnGetNoPrediction() throws IOException {
+    assertThat(pipe(HIGH.replace("}", ",\"crp\":8}")).getLast()).endsWith("is not valid JSON");
+    assertThatThrownBy(() -> pipe("crp,oxygen,crp\n12,mask,8\n"))
+        .hasMessageContaining("has two fields for crp");
+  }
+
+  @Test
   void driftIsToldOnceWhileItLasts() throws IOException {
     pipe(HIGH.replace("12", "10").repeat(20_000) + HIGH.repeat(3000));
     assertThat(err.toString()).containsOnlyOnce("crp from 10 to 12");
@@ -252,6 +266,7 @@ class PipePredictionTest {
             "--data kafka:stays --predictions kafka:answers --model " + model,
             "--data kafka://ann:secret@own:9092/stays --model " + model,
             "--data kafka://own:9092/stays --model " + model,
+            "--data stays --kafka-config own.properties --model " + model,
             "--data kafka://own:9092/a --predictions kafka://other:9092/b --model " + model,
             "--data kafka://own:9092/a --predictions kafka://own:9092/b --bootstrap own:9092")) {
       CommandRun run = CommandRun.of(("predict " + options).split(" "));

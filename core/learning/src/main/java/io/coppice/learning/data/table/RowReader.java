@@ -47,6 +47,10 @@ public final class RowReader {
     }
   }
 
+  int columns() {
+    return exact.size();
+  }
+
   TableOptions options() {
     return options;
   }

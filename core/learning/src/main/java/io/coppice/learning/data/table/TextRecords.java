@@ -27,7 +27,10 @@ import java.util.stream.Stream;
 public final class TextRecords {
 
   private static final ObjectReader JSON =
-      new ObjectMapper().reader(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+      new ObjectMapper()
+          .reader(
+              DeserializationFeature.FAIL_ON_TRAILING_TOKENS,
+              DeserializationFeature.FAIL_ON_READING_DUP_TREE_KEY);
 
   private final RowReader reader;
   private final Charset charset;
@@ -99,11 +102,19 @@ public final class TextRecords {
       return Optional.empty();
     }
     List<String> cells = cells(text, separator);
+    if (2 * cells.stream().filter(this::isColumn).distinct().count() > reader.columns()) {
+      header = cells; // the next file of a pipe may have another order
+      return Optional.empty();
+    }
     if (new Lines.Line(0, cells).width() > header.size()) {
       throw new DataFormatException(
           "has %d cells, but there are %d columns", cells.size(), header.size());
     }
-    return cells.equals(header) ? Optional.empty() : Optional.of(fields(header, cells));
+    return Optional.of(fields(header, cells));
+  }
+
+  private boolean isColumn(String title) {
+    return reader.column(title, Map.of()).isPresent();
   }
 
   private String text(byte[] line) {
@@ -117,8 +128,7 @@ public final class TextRecords {
   private void findHeader(String line) {
     for (char mark : reader.options().separator().orElse("\t;|,").toCharArray()) {
       List<String> titles = cells(line, mark);
-      if (titles.stream().anyMatch(title -> reader.column(title, Map.of()).isPresent())
-          && (titles.size() > 1 || mark == ',')) {
+      if (titles.stream().anyMatch(this::isColumn) && (titles.size() > 1 || mark == ',')) {
         header = titles;
         separator = mark;
         reader.separatedBy(mark);
@@ -142,10 +152,12 @@ public final class TextRecords {
     }
   }
 
-  private static Map<String, Object> fields(List<String> titles, List<String> cells) {
+  private Map<String, Object> fields(List<String> titles, List<String> cells) {
     Map<String, Object> fields = new LinkedHashMap<>();
     for (int c = 0; c < Math.min(titles.size(), cells.size()); c++) {
-      fields.putIfAbsent(titles.get(c), cells.get(c));
+      if (fields.putIfAbsent(titles.get(c), cells.get(c)) != null && isColumn(titles.get(c))) {
+        throw new DataFormatException("has two fields for %s", titles.get(c));
+      }
     }
     fields.remove("");
     return fields;
