@@ -357,7 +357,7 @@ class TwelveMonthsTest extends CoalitionStory {
     assertThat(attempt("run archive tumours-9 --end-series --out", archive).exitCode()).isOne();
     assertThat(attempt("run archive dense-2 --out", archive).err()).contains("--end-series");
     assertThat(command("run archive tumours-2 --out", archive))
-        .contains("when run tumours-1 is archived");
+        .contains("once run tumours-1 is archived");
     command("audit verify tumours-1");
     assertThat(command("run archive tumours-1 --out", archive)).doesNotContain("log: 0 B");
     assertThat(attempt("audit verify tumours-2").err()).contains("is archived");
