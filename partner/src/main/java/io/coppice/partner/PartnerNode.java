@@ -599,6 +599,7 @@ public final class PartnerNode implements AutoCloseable {
       now.stream().filter(Predicate.not(told::contains)).forEach(PartnerNode.this::tell);
       told = now;
       Object newest = consent.answers();
+      Set<String> found = Set.copyOf(agent.runs());
       Set<String> stillOpen = openRuns();
       // A run that ends early gives back a part of the budget.
       boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
@@ -607,7 +608,7 @@ public final class PartnerNode implements AutoCloseable {
         answers = newest;
         agent.reconsider();
       }
-      files.ifPresent(own -> own.baseline.onRuns(stillOpen));
+      files.ifPresent(own -> own.baseline.onRuns(found, stillOpen));
     }
   }
 

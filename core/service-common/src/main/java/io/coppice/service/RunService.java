@@ -11,6 +11,7 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -135,8 +136,8 @@ public abstract class RunService implements Service {
   }
 
   /** All runs that were found and not released. */
-  protected final Set<String> runs() {
-    return workers.keySet();
+  public final Set<String> runs() {
+    return Collections.unmodifiableSet(workers.keySet());
   }
 
   /** Runs that are being worked on. */

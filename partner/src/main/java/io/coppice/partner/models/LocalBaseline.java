@@ -23,6 +23,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
@@ -50,6 +51,7 @@ public final class LocalBaseline {
   private final FinishedRuns finished;
   private final AtomicBoolean hasRunEnded = new AtomicBoolean(true);
   private volatile Set<String> active = Set.of();
+  private Set<String> ended = Set.of();
   private Instant lastLook = Instant.now();
   private Duration pause = FIRST_PAUSE;
 
@@ -72,12 +74,21 @@ public final class LocalBaseline {
     return store.isVerified(name);
   }
 
-  /** Takes the unfinished runs, also those that the agent has refused. */
-  public void onRuns(Set<String> now) {
-    if (!now.containsAll(active)) {
+  /**
+   * Notes which runs have ended. A run may never be seen open, because it was short, or because the
+   * link was down all the time.
+   *
+   * @param found the ids of all runs so far
+   * @param open the unfinished ones, also those that the agent has refused
+   */
+  public void onRuns(Set<String> found, Set<String> open) {
+    Set<String> over = new HashSet<>(found);
+    over.removeAll(open);
+    if (!ended.containsAll(over)) {
       hasRunEnded.set(true);
     }
-    active = now;
+    ended = over;
+    active = open;
   }
 
   /** Plans a test of the last model on the samples that no run has used so far. */

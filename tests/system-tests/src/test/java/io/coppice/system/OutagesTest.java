@@ -84,6 +84,12 @@ class OutagesTest extends CoalitionStory {
     train("calm", options);
     awaitEnd("calm");
 
+    joins.get(partner("east")).signal("STOP");
+    start("--run missed --rounds 2 --epsilon 1 --data " + operator.file("test.csv") + QUICK);
+    awaitEnd("missed");
+    joins.get(partner("east")).signal("CONT");
+    awaitChoice(partner("east"), "missed"); // although it has never seen that run open
+
     train("stormy", options);
     awaitRound("stormy", 2);
     joins.get(partner("east")).signal("STOP");
