@@ -18,8 +18,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * How a private run prunes if nobody has chosen a policy. It cuts whole units, because that reads
- * only public sums, and shrinks updates and exported files alike. docs/policies.md has the figures.
+ * How a private or short run prunes if nobody has chosen a policy. It cuts whole units, because
+ * that reads only public sums, and shrinks updates and exported files alike. docs/policies.md has
+ * the figures.
  */
 final class PruningDefaults {
 
@@ -31,7 +32,7 @@ final class PruningDefaults {
   private static final double LEAST_SAVING = 0.15;
 
   /** With its defaults, PruneFL earns back a private run's uploads of importance by then. */
-  private static final int PRUNEFL_ROUNDS = 100;
+  static final int PRUNEFL_ROUNDS = 100;
 
   /** With more classes, a table's network first has to find out which neurons it needs. */
   private static final int FEW_CLASSES = 5;

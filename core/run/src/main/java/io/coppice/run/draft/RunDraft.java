@@ -344,7 +344,12 @@ public final class RunDraft {
       return List.of();
     }
     List<Choice> choices = new ArrayList<>();
-    if (isPrivate() && chosen(POLICY).isEmpty() && !asksForPruneFl()) {
+    // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
+    boolean isShort =
+        text("rounds").isEmpty()
+            && run.getRounds() < PruningDefaults.PRUNEFL_ROUNDS
+            && chosen("pruning.initial").equals(Optional.of("false"));
+    if ((isPrivate() || isShort) && chosen(POLICY).isEmpty() && !asksForPruneFl()) {
       choices.addAll(PruningDefaults.of(run));
       if (given.containsKey(COST)) { // also where the default would not cut
         choices.set(0, new Choice(POLICY, UnitPruning.NAME, "you have set " + COST));

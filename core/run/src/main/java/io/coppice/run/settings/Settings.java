@@ -327,7 +327,7 @@ public final class Settings {
                       "a policy that 'coppice policies' lists",
                       (text, run) -> text,
                       String::valueOf),
-                  "prunefl; units in a private run (docs/policies.md)",
+                  "prunefl; units in a private run, and for a table without --rounds (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
               .otherwise(_ -> PRUNEFL)
               .alwaysShown(),

@@ -92,6 +92,14 @@ class PruningDefaultsTest {
     assertThat(pruning.getTargetCost()).isNull();
   }
 
+  @Test
+  void anOpenRunThatIsShortByDefaultCutsUnits() {
+    RunDraft draft =
+        draft(TABLE + "2 privacy=false").orElse("rounds", "50").orElse("pruning.initial", "false");
+    assertThat(draft.complete().getPruning().getPolicy()).isEqualTo("units");
+    assertThat(draft.set("rounds=50").complete().getPruning().getPolicy()).isEqualTo("prunefl");
+  }
+
   /** 26 whole rounds, 24 at density 0.7, and importance worth four rounds make 46.8 of 50. */
   @Test
   void aRunThatIsTooShortForPruneFlSaysSo() {
