@@ -62,7 +62,7 @@ public final class PlainDisplay implements RunDisplay {
       printedRound = r;
     }
     showStop(view);
-    if (view.stopped().isEmpty()) {
+    if (view.stopped().isEmpty() && view.finished().isEmpty()) {
       showStatus(view);
     }
   }

@@ -1,5 +1,6 @@
 package io.coppice.run.draft;
 
+import io.coppice.run.policy.Surgeon;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.PruneFl;
@@ -92,6 +93,9 @@ public final class SettingsText {
                   ? "."
                   : ", until about %.0f %% of the network is left."
                       .formatted(100 * pruning.getTargetCost()));
+      case Surgeon.NAME ->
+          "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
+              + " smaller and faster.";
       default -> "The pruning policy is " + pruning.getPolicy() + ".";
     };
   }

@@ -390,7 +390,9 @@ final class ImageFolders {
     List<Path> others = new ArrayList<>(root.all(Folder::others).toList());
     tables.forEach(table -> others.remove(table.file()));
     leftOut("non-image file%s", others, notes);
-    leftOut("folder%s without further images", root.all(Folder::empty).toList(), notes);
+    // The folder of unsorted crops is meant to become empty.
+    Stream<Path> empty = root.all(Folder::empty).filter(path -> !path.endsWith(Images.UNSORTED));
+    leftOut("folder%s without further images", empty.toList(), notes);
     return notes.list();
   }
 

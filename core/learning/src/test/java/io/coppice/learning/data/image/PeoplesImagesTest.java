@@ -87,6 +87,7 @@ class PeoplesImagesTest {
           cat/1.JPG, dog/1.JPG, dog/Thumbs.db                                | cat, dog          | Skipped 1 non-image file (Thumbs.db).
           car/1.png, train/1.png, plane/1.png                                | car, plane, train |
           cat/1.png, dog/1.png, bird/                                        | cat, dog          | Warning: Skipped 1 folder without further images (bird).
+          cat/1.png, dog/1.png, unsorted/                                    | cat, dog          |
           cat/1.png, dog/1.png, dog/again>..                                 | cat, dog          | Warning: Skipped 1 folder without further images (again).
           cat/1.png, dog/1.png, dog/2.png>/dev/zero                          | cat, dog          | Warning: Skipped 1 non-image file (2.png).
           cat/1.png, dog/1.png, bird/1.heic                                  | cat, dog          | Warning: Skipped 1 of 3 images. bird/1.heic has the format HEIF; save it as JPEG or PNG. No image is left of bird.
