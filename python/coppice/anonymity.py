@@ -37,7 +37,7 @@ class Anonymity:
                 if ((values < low.nan_to_num()) | (values > high.nan_to_num())).any():
                     self.bounds[i] = low, high
         if self.bounds:
-            print("Values that are higher or lower than those of five samples count as that limit.", flush=True)
+            print("For privacy, each column is clipped to its fifth highest and fifth lowest value.", flush=True)
 
     def clamp(self, batch: Any) -> list[Any]:
         parts = list(batch)

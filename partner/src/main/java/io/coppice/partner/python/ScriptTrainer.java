@@ -116,7 +116,7 @@ final class ScriptTrainer implements Trainer, Tester {
     Pipe.Message reply = call(call, Pipe.bytes(round.parameters()), Pipe.bytes(round.mask()));
     JsonNode loss = reply.fields().path("loss");
     out.printf(
-        "%s: %s%.0f%% of the weights (%s)%n",
+        "%s: %s%.0f %% of the weights (%s)%n",
         title(round.runId(), round.number()),
         loss.isNumber() ? "loss " + Figures.decimals(loss.asDouble(), 4) + ", " : "",
         100 * Mask.ofNonZero(runs.get(round.runId()).layout(), round.mask()).density(),
@@ -172,10 +172,11 @@ final class ScriptTrainer implements Trainer, Tester {
             auc.isNumber() ? OptionalDouble.of(auc.asDouble()) : OptionalDouble.empty()));
   }
 
+  /** Counts as 'run watch' and the audit do. */
   private String title(String runId, int round) {
     return round < 0
-        ? "Before round 1"
-        : "Round %d of %d".formatted(round + 1, runs.get(runId).lastRound() + 1);
+        ? "before round 0"
+        : "round %d (%d %%)".formatted(round, 100 * (round + 1) / (runs.get(runId).lastRound() + 1));
   }
 
   private static ObjectNode about(String type, String runId) {

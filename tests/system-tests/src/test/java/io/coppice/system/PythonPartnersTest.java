@@ -126,7 +126,7 @@ class PythonPartnersTest {
         "a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
     cluster.await(
         run, "round 0 is evaluated", log -> metrics(log, RoundEvaluated.class).size() == 2);
-    assertThat(output("operator")).contains("Round 1 of 5: ");
+    assertThat(output("operator")).contains("round 0 (20 %): ");
     kill(victim);
     cluster.await(
         "its child ends",

@@ -62,7 +62,7 @@ public final class SettingsText {
     DataSpec data = run.dataSpec();
     String task =
         data.columns().isEmpty()
-            ? data.classes().isEmpty()
+            ? data.classes().isEmpty() || !run.isComputable() // only its script knows the classes
                 ? ""
                 : ", to tell " + data.classes().size() + " classes apart"
             : ", to predict '%s' from %s"
