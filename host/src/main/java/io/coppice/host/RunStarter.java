@@ -360,6 +360,8 @@ public final class RunStarter {
         NoiseDefaults.afterHistograms(
             withChoices(DataDefaults.of(draft, own, found.proposal().spec())));
     double epsilon = NoiseDefaults.totalEpsilon(complete(training, id));
+    int keepers = wanted.getPrivacy().getKeepers().size(); // a run's file may name its own partners
+    noise = new NoiseChoice(noise.partners(), keepers, noise.command(), noise.withoutNoise());
     if (isEpsilonGiven || options.people().isPresent()) {
       noise.warnOfPeople(found.people(), epsilon, notes::add);
     } else {

@@ -184,8 +184,9 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
    * @throws DataFormatException also if that file is damaged, or of another model
    */
   public static ModelCard readWithKnown(Path file) {
-    ModelCard card = read(file);
-    return card.with(PhotoChecks.knownBeside(file, card.model));
+    Path real = OnnxFile.real(file);
+    ModelCard card = read(real);
+    return card.with(PhotoChecks.knownBeside(real, card.model));
   }
 
   /** Whether a file holds the same round of the same run, verified in the same way. */

@@ -364,7 +364,8 @@ public final class PredictCommand extends Subcommand {
 
   /** One broken record must not stop the others. Returns false if the whole file is unfit. */
   private boolean answerLines(CurrentModel model, Path path) throws IOException {
-    if (model.model().window() == 0 || !Files.isRegularFile(path) || !Files.isReadable(path)) {
+    // Line by line, a time series could get other windows than the file as a whole.
+    if (model.model().window() != 1 || !Files.isRegularFile(path) || !Files.isReadable(path)) {
       return false;
     }
     RecordPredictor records = records(model, path.toAbsolutePath().getParent(), path.toString());

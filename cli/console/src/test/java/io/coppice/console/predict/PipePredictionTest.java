@@ -167,6 +167,21 @@ class PipePredictionTest {
   }
 
   @Test
+  void aPatientsWindowContinuesWithAnotherDoctor() throws IOException {
+    Stays.write(model, "any", 2, -1, 1);
+    String rows = "patient,doctor,time,crp,oxygen\nA,Lee,1,10,mask\nA,Kim,2,12,mask\n";
+    assertThat(pipe(rows).getLast()).endsWith("ill,0.7311,0.2689,");
+  }
+
+  @Test
+  void aBrokenFileOfTimeSeriesGetsNoAnswers() throws IOException {
+    Stays.write(model, "any", 2, -1, 1);
+    CommandRun run = predict("a.jsonl", HIGH + "{broken\n" + HIGH);
+    assertThat(run.exitCode()).isEqualTo(2);
+    assertThat(run.out()).isEmpty();
+  }
+
+  @Test
   void aRecordThatDoesNotNameItsMachineJoinsNoWindow() throws IOException {
     Stays.write(model, "any", 2, -1, 1);
     Files.writeString(

@@ -130,6 +130,15 @@ public final class OnnxFile {
     return onnx.build();
   }
 
+  /** Follows links, so that the files beside a model are found, and belong to the same one. */
+  public static Path real(Path file) {
+    try {
+      return file.toRealPath();
+    } catch (IOException e) {
+      return file; // reading it will say why
+    }
+  }
+
   /**
    * Reads a model for predictions. Weights that are 0 count as pruned.
    *

@@ -81,12 +81,7 @@ public final class Model implements AutoCloseable {
    * @throws DataFormatException if a file is missing, damaged, or from another program or model
    */
   public static Model open(Path file) {
-    Path real;
-    try {
-      real = file.toRealPath(); // a link may change between the files
-    } catch (IOException e) {
-      real = file; // reading it will say why
-    }
+    Path real = OnnxFile.real(file);
     TrainedModel trained = OnnxFile.read(real);
     return new Model(
         trained,

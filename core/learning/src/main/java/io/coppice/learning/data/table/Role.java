@@ -174,6 +174,10 @@ enum Role {
     return title.matches(PERSON + "|" + SERIES) || (title.matches(THING) && !title.matches(PLACE));
   }
 
+  static boolean isPerson(String column) {
+    return title(column).matches(PERSON);
+  }
+
   static boolean isId(String column) {
     return title(column).matches(ID);
   }

@@ -1,5 +1,7 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.learning.data.Feature;
+import java.util.stream.Stream;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notation;
 import java.util.ArrayDeque;
@@ -24,6 +26,7 @@ public final class RowWindows {
   private record Entry(Row row, long position, double time) {}
 
   private final int length;
+  private final RowReader reader;
   private final TableOptions options;
   private final Map<String, Deque<Entry>> series = new LinkedHashMap<>(16, 0.75f, true);
 
@@ -37,6 +40,7 @@ public final class RowWindows {
 
   public RowWindows(RowReader reader, int length) {
     this.length = length;
+    this.reader = reader;
     this.options = reader.options();
   }
 
@@ -86,13 +90,24 @@ public final class RowWindows {
   public List<String> namesIn(Map<String, ?> fields, Optional<String> key) {
     if (length > 1 && !fields.keySet().equals(titles)) {
       titles = Set.copyOf(fields.keySet());
-      names = matching(fields, this::namesSeries);
+      names = likeliest(matching(fields, this::namesSeries), fields);
       ids = options.together().isPresent() ? List.of() : matching(fields, Role::isId);
       clock =
           matching(fields, title -> Role.isClock(title, String.valueOf(fields.get(title)))).stream()
               .findFirst();
     }
     return names.isEmpty() && !hasHadNames && key.orElse("").isEmpty() ? ids : names;
+  }
+
+  /** As in a file: a patient's series continues with another doctor, and a reading names nothing. */
+  private List<String> likeliest(List<String> found, Map<String, ?> fields) {
+    Predicate<String> isName =
+        title -> !(reader.column(title, fields).orElse(null) instanceof Feature.Number);
+    return Stream.of(isName.and(Role::isPerson), isName)
+        .map(kind -> found.stream().filter(kind).toList())
+        .filter(some -> !some.isEmpty())
+        .findFirst()
+        .orElse(found);
   }
 
   private List<String> matching(Map<String, ?> fields, Predicate<String> kind) {
