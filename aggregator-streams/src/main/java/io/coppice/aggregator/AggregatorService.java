@@ -241,6 +241,4 @@ public final class AggregatorService implements Service {
   private static boolean isUnclassified(Throwable error) {
     return error.getClass() == KafkaException.class && error.getCause() == null;
   }
-
-  /** The innermost message says what happened. */
 }

@@ -128,7 +128,7 @@ final class BuiltInWorkload implements Workload {
         return;
       }
       if (evaluator == null) {
-        evaluator = new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets());
+        evaluator = run.evaluator();
       }
       long start = System.nanoTime();
       Evaluation found = evaluator.evaluate(round.after(), round.mask(), data.holdOut().get());

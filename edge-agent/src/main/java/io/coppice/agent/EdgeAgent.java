@@ -35,7 +35,6 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.Partner;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.RunFinished;
@@ -101,8 +100,7 @@ public final class EdgeAgent extends Supervised.Work {
   private volatile String slowness;
   private volatile String waiting;
 
-  /** The partners whose agents have joined. */
-  private final Set<String> joinedPartners = new HashSet<>();
+  private final Set<String> joinedAgents = new HashSet<>();
 
   private boolean hasBegun;
   private final TimeLimit limit = new TimeLimit(System::nanoTime);
@@ -278,12 +276,7 @@ public final class EdgeAgent extends Supervised.Work {
 
   /** Null if all partners have joined. */
   private String awaited() {
-    List<String> late =
-        run.partners().stream()
-            .map(Partner::getName)
-            .filter(name -> !joinedPartners.contains(name))
-            .sorted()
-            .toList();
+    List<String> late = run.partnersWithout(joinedAgents);
     return late.isEmpty()
         ? null
         : "Run %s has not begun, because it waits for %s."
@@ -616,8 +609,8 @@ public final class EdgeAgent extends Supervised.Work {
     @Override
     public void ledger(LedgerEvent event) {
       hasBegun |= event instanceof LedgerEvent.Opened;
-      if (run.isPrivate() && event instanceof LedgerEvent.Joined(var joined)) {
-        joinedPartners.addAll(run.partnersOf(List.of(joined.getAgentId())));
+      if (event instanceof LedgerEvent.Joined(var joined)) {
+        joinedAgents.add(joined.getAgentId());
       }
       switch (event) {
         // Avro drops the settings that this version does not know, and that changes the digest.

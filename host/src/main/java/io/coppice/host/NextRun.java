@@ -207,8 +207,7 @@ final class NextRun {
   }
 
   private double score(Dataset data) {
-    try (Evaluator evaluator =
-        new Evaluator(earlier.architecture(), earlier.loss()).calibrated(earlier.logitOffsets())) {
+    try (Evaluator evaluator = earlier.evaluator()) {
       var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.fit(data));
       return result.metrics() instanceof NumberMetrics numbers
           ? numbers.r2().orElse(0)

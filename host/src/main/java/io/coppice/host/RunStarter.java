@@ -304,12 +304,9 @@ public final class RunStarter {
     // This also finds mistakes before anybody is asked.
     int agents = alone.complete().getParticipation().getExpectedAgents();
     TrainingRun.Builder wanted = draft.statistics(query.get()).complete();
-    cluster.createTopics(sizing);
-    notes.forEach(out::println);
-    notes.clear();
+    StatisticsRun statistics = statisticsRun();
     try {
-      TableStatistics all =
-          new StatisticsRun(Log.of(cluster.config()), out).before(id, wanted, lostIds());
+      TableStatistics all = statistics.before(id, wanted, lostIds());
       Proposal common = all.proposal();
       tellAboutData(common.notes());
       List<String> added = new ArrayList<>(proposal.spec().ignored());
@@ -331,6 +328,14 @@ public final class RunStarter {
     }
   }
 
+  /** Prints the notes so far, because statistics may take long. */
+  private StatisticsRun statisticsRun() throws InterruptedException {
+    cluster.createTopics(sizing);
+    notes.forEach(out::println);
+    notes.clear();
+    return new StatisticsRun(Log.of(cluster.config()), out);
+  }
+
   /**
    * @param alone the draft as the operator's table suits it
    */
@@ -343,13 +348,10 @@ public final class RunStarter {
       return NoiseDefaults.afterHistograms(alone);
     }
     TrainingRun.Builder wanted = NoiseDefaults.histograms(draft, question).complete();
-    cluster.createTopics(sizing);
-    notes.forEach(out::println);
-    notes.clear();
+    StatisticsRun statistics = statisticsRun();
     NoisyHistograms.Result found;
     try {
-      found =
-          new StatisticsRun(Log.of(cluster.config()), out).histogramsBefore(id, wanted, lostIds());
+      found = statistics.histogramsBefore(id, wanted, lostIds());
     } catch (UserError e) { // some agents may have paid for the histograms all the same
       notes.add("Warning: " + e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
       return NoiseDefaults.afterHistograms(alone);

@@ -21,7 +21,6 @@ import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
-import io.coppice.schemas.Signatures;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -280,11 +279,11 @@ final class Questions {
   }
 
   private Question.KeyCheck keyCheck(Set<Partner> partners, Set<Partner> former) {
-    if (!isOwn(partners)) {
+    if (!home.isAmong(partners)) {
       throw UserError.failed("The relay shows another key in your name: warn the other partners.");
     }
     return new Question.KeyCheck(
-        keys(partners, one -> isOwn(Set.of(one))), keys(former, home.sets()::knows));
+        keys(partners, one -> home.isAmong(Set.of(one))), keys(former, home.sets()::knows));
   }
 
   private List<Question.KeyCheck.Key> keys(Set<Partner> partners, Predicate<Partner> isReadHere) {
@@ -300,7 +299,7 @@ final class Questions {
   }
 
   private List<RunState> unfinished(List<RunDefinition> runs) {
-    return log.states(runs.stream().filter(run -> isOwn(run.partners())).toList()).stream()
+    return log.states(runs.stream().filter(run -> home.isAmong(run.partners())).toList()).stream()
         .filter(state -> !state.isOver())
         .toList();
   }
@@ -324,11 +323,6 @@ final class Questions {
   private Optional<Set<Partner>> joined(List<String> invited, int least) {
     return Optional.of(PartnerSets.joined(invited))
         .filter(all -> all.size() >= Math.max(invited.size(), least));
-  }
-
-  private boolean isOwn(Set<Partner> partners) {
-    return partners.contains(
-        new Partner(home.partner(), Signatures.encode(home.key().getPublic())));
   }
 
   private static Optional<Set<Partner>> summed(RunState state) {

@@ -79,8 +79,7 @@ final class CentralEvaluator extends RunWorker {
       }
       throw e;
     }
-    try (Evaluator open =
-        new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets())) {
+    try (Evaluator open = run.evaluator()) {
       evaluator = open;
       super.work();
     }

@@ -117,14 +117,9 @@ public final class Lineage {
       }
       oldest = earlier.get();
     }
-    return hasPublicStart(oldest)
+    return KnownNetwork.hasPublicStart(oldest.definition())
         ? Optional.empty()
         : Optional.of("The operator chose the initial weights of " + oldest.id() + ".");
-  }
-
-  /** Whether a run starts from weights that the operator cannot craft. */
-  public static boolean hasPublicStart(RunDefinition run) {
-    return run.definition().getModel() == null || KnownNetwork.isIn(run.definition());
   }
 
   private static Optional<String> untrusted(RunDefinition run, RunDefinition earlier) {

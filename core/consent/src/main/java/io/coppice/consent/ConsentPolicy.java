@@ -9,6 +9,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
+import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.user.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.EarlierRound;
@@ -301,7 +302,9 @@ public final class ConsentPolicy {
               : Lineage.fault(log, run, earlier.get());
       List<String> series = earlier.get().lineage(log.runs());
       boolean isPublic =
-          log.find(Optional.of(series.getLast())).filter(Lineage::hasPublicStart).isPresent();
+          log.find(Optional.of(series.getLast()))
+              .filter(one -> KnownNetwork.hasPublicStart(one.definition()))
+              .isPresent();
       starts.put(run.digest(), new RunFacts.Start(earlier, fault, isPublic ? List.of() : series));
     }
     return starts.get(run.digest());

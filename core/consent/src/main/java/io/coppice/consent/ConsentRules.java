@@ -180,18 +180,13 @@ public final class ConsentRules {
       return Optional.empty();
     }
     Set<Partner> keepers = PartnerSets.keepers(run);
+    // Only a keeper could refuse a sum that lacks a partner.
     return refuseIf(
-            allowsPartialSums(run),
+            !run.hasDifferentialPrivacy() && !run.needsAllPartners(),
             AbsenceReason.CONSENT,
             "You stay out of run %s: its sums may lack a partner, and it has neither noise nor your keeper.",
             run.id())
         .or(() -> agreement(Subject.KEEPERS, keepers, sets.toKeepers(keepers)));
-  }
-
-  /** Whether a run allows sums without noise that lack a partner. Only a keeper can refuse one. */
-  private static boolean allowsPartialSums(RunDefinition run) {
-    return !run.hasDifferentialPrivacy()
-        && run.definition().getPrivacy().getQuorum() < run.partners().size();
   }
 
   /** A partner without a keeper cannot halt a run, so its agent checks before each update. */
@@ -310,7 +305,7 @@ public final class ConsentRules {
             || terms.definition().isPresent()
             || (isAsked() && run.continuesFrom().isEmpty());
     return refuseIf(
-        !isTrusted && run.definition().getModel() != null && !KnownNetwork.isIn(run.definition()),
+        !isTrusted && !KnownNetwork.hasPublicStart(run.definition()),
         AbsenceReason.CONSENT,
         "Private run %s has a network of its own, whose weights could make sums show single"
             + " samples: read 'coppice run show %1$s', and allow it with --definition %s.",

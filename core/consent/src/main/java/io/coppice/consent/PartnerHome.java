@@ -11,6 +11,8 @@ import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LockFile;
+import io.coppice.schemas.Partner;
+import io.coppice.schemas.Signatures;
 import io.coppice.schemas.WholeFile;
 import io.coppice.schemas.keys.KeyFile;
 import java.io.IOException;
@@ -129,6 +131,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The partner's key; created with the first call. */
   public KeyPair key() {
     return KeyFile.readOrCreate(keyFile());
+  }
+
+  /** Whether a set has this partner, with its own key. */
+  public boolean isAmong(Set<Partner> partners) {
+    return partners.contains(new Partner(partner(), Signatures.encode(key().getPublic())));
   }
 
   /**

@@ -145,7 +145,7 @@ public record RunConsent(Map<String, Entry> entries) {
       concerns.add(Concern.SETTINGS);
     }
     if (kind == Kind.FRESH) {
-      if (run.definition().getModel() != null && !KnownNetwork.isIn(run.definition())) {
+      if (!KnownNetwork.hasPublicStart(run.definition())) {
         concerns.add(Concern.WEIGHTS);
       }
       if (allowed.stream().anyMatch(earlier -> earlier.kind != Kind.STATISTICS)) {

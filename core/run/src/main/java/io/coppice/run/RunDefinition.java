@@ -14,6 +14,7 @@ import io.coppice.learning.nn.Shape;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.ReconfigurationSchedule;
+import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.run.user.Digests;
@@ -340,6 +341,16 @@ public record RunDefinition(
         .collect(Collectors.toSet());
   }
 
+  /** The partners that have none of these agents, in ascending order. */
+  public List<String> partnersWithout(Collection<String> agentIds) {
+    Set<String> present = partnersOf(agentIds);
+    return partners().stream()
+        .map(Partner::getName)
+        .filter(name -> !present.contains(name))
+        .sorted()
+        .toList();
+  }
+
   /** How all agents prepare their data. */
   public DataSpec dataSpec() {
     return LogData.read(definition);
@@ -560,6 +571,11 @@ public record RunDefinition(
   public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
     return new SoloTrainer(
         architecture(), loss(), Mask.full(layout()), initial, new float[initial.length], pause);
+  }
+
+  /** Scores the run's network as it predicts, without class weights. The caller closes it. */
+  public Evaluator evaluator() {
+    return new Evaluator(architecture(), loss()).calibrated(logitOffsets());
   }
 
   /** The definition's own cost model. */

@@ -9,6 +9,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
+import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunView;
@@ -163,7 +164,9 @@ final class FinishedRuns {
     // The model that a run began with must not return after its owner has gone back from it.
     if (assessment.level() == Assessment.Level.USELESS
         || !run.algorithm().predictsAfter(run, round)
-        || (round < 0 && (Lineage.hasPublicStart(run) || store.bestOf(series).isPresent()))) {
+        || (round < 0
+            && (KnownNetwork.hasPublicStart(run.definition())
+                || store.bestOf(series).isPresent()))) {
       say.accept("Run " + run.id() + " produced no better model, so nothing changes for you.");
       return true;
     }

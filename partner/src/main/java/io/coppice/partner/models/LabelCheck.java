@@ -62,8 +62,7 @@ public final class LabelCheck {
     }
     RunModel model = TrainedModels.best(log, view);
     List<String> classes = run.dataSpec().classes();
-    try (Evaluator evaluator =
-        new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets())) {
+    try (Evaluator evaluator = run.evaluator()) {
       Dataset fitted = agreed.fitToTrain(data);
       Metrics own =
           evaluator

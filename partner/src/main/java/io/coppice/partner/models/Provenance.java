@@ -10,8 +10,7 @@ import io.coppice.partner.models.Origin.Trust;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
-import io.coppice.schemas.Partner;
-import io.coppice.schemas.Signatures;
+import io.coppice.run.settings.KnownNetwork;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -112,7 +111,7 @@ public record Provenance(PartnerHome home, Log log) {
           "Run " + run.id() + " is not the run that began your series of this name.");
     }
     Origin origin = new Origin(run.id(), partners(run));
-    if (!Lineage.hasPublicStart(run)) {
+    if (!KnownNetwork.hasPublicStart(run.definition())) {
       String gap =
           run.continuesFrom()
               .map(from -> "continues run " + from.getRun() + ", which the log lacks.")
@@ -127,7 +126,7 @@ public record Provenance(PartnerHome home, Log log) {
 
   /** Invented partners could have trained any weights. */
   private Trust partners(RunDefinition run) throws UnverifiedException {
-    if (isMember(run)) {
+    if (home.isAmong(run.partners())) {
       checkAgreed(run);
     }
     PartnerSets sets = home.sets();
@@ -137,13 +136,15 @@ public record Provenance(PartnerHome home, Log log) {
     if (sets.hasOnlyRetiredKeepers(run)) {
       return operator("All keepers of run " + run.id() + " have replaced or withdrawn keys.");
     }
-    return isMember(run) ? Trust.NOBODY : Trust.KEEPERS;
+    return home.isAmong(run.partners()) ? Trust.NOBODY : Trust.KEEPERS;
   }
 
   private Trust link(RunDefinition run, List<RunDefinition> ancestors)
       throws UnverifiedException, InterruptedException {
     RunDefinition earlier = ancestors.getLast();
-    if (isMember(run) && !isKeeper(run) && Lineage.isConfirmedByKeepers(log, run, earlier)) {
+    if (home.isAmong(run.partners())
+        && !isKeeper(run)
+        && Lineage.isConfirmedByKeepers(log, run, earlier)) {
       return Trust.KEEPERS; // the owner has agreed to rely on them
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
@@ -155,8 +156,9 @@ public record Provenance(PartnerHome home, Log log) {
     }
     // A newcomer must rely on those before it. Later, the operator could pick careless keepers.
     boolean isNewcomer =
-        ancestors.stream().noneMatch(this::isMember) && new ModelStore(home).best().isEmpty();
-    boolean mayRely = isMember(run) || isNewcomer;
+        ancestors.stream().map(RunDefinition::partners).noneMatch(home::isAmong)
+            && new ModelStore(home).best().isEmpty();
+    boolean mayRely = home.isAmong(run.partners()) || isNewcomer;
     return mayRely && run.isPrivate() && Lineage.isConfirmedByKeepers(log, run, earlier)
         ? Trust.KEEPERS
         : operator(
@@ -176,11 +178,6 @@ public record Provenance(PartnerHome home, Log log) {
     if (!new ConsentPolicy(home).hasAgreedTo(run)) {
       throw new UnverifiedException("You have not agreed to run " + run.id() + ".");
     }
-  }
-
-  private boolean isMember(RunDefinition run) {
-    return run.partners()
-        .contains(new Partner(home.partner(), Signatures.encode(home.key().getPublic())));
   }
 
   boolean isKeeper(RunDefinition run) {

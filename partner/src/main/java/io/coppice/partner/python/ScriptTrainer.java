@@ -176,7 +176,8 @@ final class ScriptTrainer implements Trainer, Tester {
   private String title(String runId, int round) {
     return round < 0
         ? "before round 0"
-        : "round %d (%d %%)".formatted(round, 100 * (round + 1) / (runs.get(runId).lastRound() + 1));
+        : "round %d (%d %%)"
+            .formatted(round, 100 * (round + 1) / (runs.get(runId).lastRound() + 1));
   }
 
   private static ObjectNode about(String type, String runId) {

@@ -54,11 +54,6 @@ public final class NoiseDefaults {
         && !draft.text("model.loss").equals(Optional.of("bce"));
   }
 
-  /** Whether a definition trains as these defaults do. */
-  static boolean areIn(TrainingRun run) {
-    return TableDpSgd.isOf(run);
-  }
-
   /** For a draft that they {@link #suit}, while nobody has counted the people. */
   static List<Choice> choices() {
     return List.of(
@@ -146,7 +141,7 @@ public final class NoiseDefaults {
    */
   static RunDraft continuing(RunDraft draft, RunDefinition earlier) {
     TrainingRun run = earlier.definition();
-    boolean wasTable = areIn(run);
+    boolean wasTable = TableDpSgd.isOf(run);
     boolean isTable =
         !earlier.hasDifferentialPrivacy()
             && ImportedNetwork.isBuiltIn(run)

@@ -1,9 +1,9 @@
 package io.coppice.run.draft;
 
-import io.coppice.run.policy.Surgeon;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;

@@ -37,6 +37,11 @@ public final class KnownNetwork {
     return backboneDigest(run).equals(Optional.of(MOBILENET));
   }
 
+  /** Whether a run starts from weights that the operator cannot craft. */
+  public static boolean hasPublicStart(TrainingRun run) {
+    return run.getModel() == null || isIn(run);
+  }
+
   /** Empty if anything differs besides the values before the head. */
   static Optional<String> backboneDigest(TrainingRun run) {
     List<Integer> sides = run.getArchitecture().getInputShape();

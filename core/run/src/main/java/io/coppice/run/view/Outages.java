@@ -3,14 +3,12 @@ package io.coppice.run.view;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.Figures;
 import io.coppice.schemas.Contributor;
-import io.coppice.schemas.Partner;
 import io.coppice.schemas.RoundClosed;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -46,14 +44,9 @@ public final class Outages {
     if (run.patience().isEmpty() || run.definition().getParticipation().getParticipants() != null) {
       return;
     }
-    Set<String> present =
-        run.partnersOf(closed.getContributors().stream().map(Contributor::getAgentId).toList());
     List<String> now =
-        run.partners().stream()
-            .map(Partner::getName)
-            .filter(name -> !present.contains(name))
-            .sorted()
-            .toList();
+        run.partnersWithout(
+            closed.getContributors().stream().map(Contributor::getAgentId).toList());
     if (!now.equals(absent)) {
       String who =
           now.isEmpty() ? "with all partners" : "without " + Figures.list(now, NAMED_AT_MOST);

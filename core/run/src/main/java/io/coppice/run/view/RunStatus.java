@@ -248,8 +248,7 @@ public record RunStatus(
     if (!away.isEmpty()) {
       return wayOn(run, away);
     }
-    boolean maySkip =
-        run.missingKeepers().isEmpty() && run.agents().size() >= participation.getQuorum();
+    boolean maySkip = run.agents().size() >= participation.getQuorum();
     return maySkip ? "'coppice run resume' starts it without the others." : "";
   }
 }

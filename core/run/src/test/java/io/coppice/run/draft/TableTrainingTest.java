@@ -79,8 +79,7 @@ class TableTrainingTest {
   }
 
   private static Evaluation test(RunDefinition run, float[] model, Dataset data) {
-    try (Evaluator evaluator =
-        new Evaluator(run.architecture(), run.loss()).calibrated(run.logitOffsets())) {
+    try (Evaluator evaluator = run.evaluator()) {
       return evaluator.evaluate(model, Mask.full(run.layout()), run.fit(data));
     }
   }

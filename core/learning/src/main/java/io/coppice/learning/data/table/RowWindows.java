@@ -1,8 +1,7 @@
 package io.coppice.learning.data.table;
 
-import io.coppice.learning.data.Feature;
-import java.util.stream.Stream;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notation;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -13,6 +12,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The latest rows of each time series in a stream. A series is one person or machine: the value of
@@ -99,7 +99,9 @@ public final class RowWindows {
     return names.isEmpty() && !hasHadNames && key.orElse("").isEmpty() ? ids : names;
   }
 
-  /** As in a file: a patient's series continues with another doctor, and a reading names nothing. */
+  /**
+   * As in a file: a patient's series continues with another doctor, and a reading names nothing.
+   */
   private List<String> likeliest(List<String> found, Map<String, ?> fields) {
     Predicate<String> isName =
         title -> !(reader.column(title, fields).orElse(null) instanceof Feature.Number);
