@@ -147,10 +147,10 @@ def table(source, work, seed, coppice):
     noisy = demo(coppice, data, work / f"seed-{seed}.json", "--epsilon", 8, "--seed", seed)
     report = {**noisy["withoutNoise"], "withNoise": noisy}
     sites = site_scores(report)
-    sites["epsilon 8"] = site_scores(noisy).common
+    sites["epsilon 8"] = site_scores(noisy).together
     usual = demo(
         coppice, data, work / f"usual-{seed}.json", "--epsilon", USUAL_EPSILON, "--seed", seed)
-    sites["noise"] = site_scores(usual).common
+    sites["noise"] = site_scores(usual).together
     # The site's name helps where sites differ, but trees can also overfit to it.
     for with_site in (False, True):
         peers = Peers(data, report["settings"], seed, with_site)
@@ -218,9 +218,9 @@ def summarise(name, runs):
         "data": title,
         "alone": f"{spread(scores.alone)}, {alone.split()[1]}",
         "common model": spread(means.common),
+        "together": spread(scores.together),
         "with epsilon 8": spread(means["epsilon 8"]) if "noise" in means else "",
         f"with epsilon {USUAL_EPSILON}": spread(means.noise) if "noise" in means else "",
-        "together": spread(scores.together),
         "pooled": f"{spread(scores.pooled)}, {pooled.split()[1]}",
         "gain / tie / loss": " / ".join(
             str(kind.sum()) for kind in (gains > MARGIN, gains.abs() <= MARGIN, gains < -MARGIN))}
@@ -288,7 +288,7 @@ def draw_race(curves, colours, file):
         if reached := first_at_target(curve):
             axes.annotate(
                 f"{coalition.TARGET} after {reached[0] / 60:.1f} min", (reached[0] / 60, reached[1]),
-                (0, -38), textcoords="offset points", ha="center", color=colour, weight="bold",
+                (0, -62), textcoords="offset points", ha="center", color=colour, weight="bold",
                 arrowprops={"arrowstyle": "-", "color": colour})
     axes.axhline(coalition.TARGET, color=colours["alone"], linestyle=":", linewidth=1)
     axes.set(
