@@ -9,7 +9,6 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.Algorithm;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
@@ -215,7 +214,7 @@ public final class Continuation {
     if (hasDifferentialPrivacy != earlier.hasDifferentialPrivacy()) {
       dropped.add(
           "training\\.(?!class-weights).*|privacy.(range|epsilon|patience|quorum)|encoding.bits");
-      if (TableDpSgd.isOf(run)) {
+      if (NoiseDefaults.areIn(run)) {
         dropped.add(Settings.ALGORITHM);
       }
       dropped.add(RunDraft.PATIENCE);

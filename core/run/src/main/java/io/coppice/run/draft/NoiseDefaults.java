@@ -54,6 +54,11 @@ public final class NoiseDefaults {
         && !draft.text("model.loss").equals(Optional.of("bce"));
   }
 
+  /** Whether a definition trains as these defaults do. */
+  static boolean areIn(TrainingRun run) {
+    return TableDpSgd.isOf(run);
+  }
+
   /** For a draft that they {@link #suit}, while nobody has counted the people. */
   static List<Choice> choices() {
     return List.of(
@@ -141,7 +146,7 @@ public final class NoiseDefaults {
    */
   static RunDraft continuing(RunDraft draft, RunDefinition earlier) {
     TrainingRun run = earlier.definition();
-    boolean wasTable = TableDpSgd.isOf(run);
+    boolean wasTable = areIn(run);
     boolean isTable =
         !earlier.hasDifferentialPrivacy()
             && ImportedNetwork.isBuiltIn(run)

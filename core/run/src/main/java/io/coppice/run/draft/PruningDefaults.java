@@ -7,7 +7,6 @@ import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.user.Figures;
@@ -68,7 +67,7 @@ final class PruningDefaults {
   static boolean areIn(TrainingRun run) {
     String cost = String.valueOf(run.getPruning().getTargetCost());
     return run.getPrivacy() != null
-        && (!RunDefinition.hasDifferentialPrivacy(run) || TableDpSgd.isOf(run))
+        && (!RunDefinition.hasDifferentialPrivacy(run) || NoiseDefaults.areIn(run))
         && of(run).stream()
             .anyMatch(choice -> choice.key().equals(COST) && choice.value().equals(cost));
   }

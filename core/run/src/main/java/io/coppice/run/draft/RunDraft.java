@@ -16,7 +16,6 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.dpsgd.TableDpSgd;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.model.InitialModel;
@@ -341,7 +340,7 @@ public final class RunDraft {
    * @param run has all settings before {@code evaluation.patience}
    */
   List<Choice> lateChoices(TrainingRun run) {
-    if (!trainsNetwork() || solves() || (hasDifferentialPrivacy() && !TableDpSgd.isOf(run))) {
+    if (!trainsNetwork() || solves() || (hasDifferentialPrivacy() && !NoiseDefaults.areIn(run))) {
       return List.of();
     }
     List<Choice> choices = new ArrayList<>();
