@@ -184,9 +184,8 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
    * @throws DataFormatException also if that file is damaged, or of another model
    */
   public static ModelCard readWithKnown(Path file) {
-    Path real = OnnxFile.real(file);
-    ModelCard card = read(real);
-    return card.with(PhotoChecks.knownBeside(real, card.model));
+    ModelCard card = read(file);
+    return card.with(PhotoChecks.knownBeside(OnnxFile.real(file), card.model));
   }
 
   /** Whether a file holds the same round of the same run, verified in the same way. */
