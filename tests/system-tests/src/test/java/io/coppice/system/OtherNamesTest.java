@@ -52,7 +52,7 @@ class OtherNamesTest extends CoalitionStory {
             .toList());
 
     Machine.Command training =
-        operator.start("run", "start", "--run", "stay-1", "--rounds", "8", "--data", "test.csv");
+        operator.start("run", "start", "--run", "stay-1", "--data", "test.csv");
     join.await("'columns: {gender: sex, YOUR_TITLE: crp}'");
     join.await("The other partners wait for you: run stay-1-statistics");
     awaitStatus("stay-1-statistics", "It waits for north;");
