@@ -28,18 +28,18 @@
     <module>schemas</module>
     <module>core/learning</module>
     <module>core/run</module>
-    <module>cli/embedded</module>
+    <module>federation/embedded</module>
     <module>aggregator-streams</module>
     <module>core/service-common</module>
-    <module>relay</module>
+    <module>federation/relay</module>
     <module>pruning-service</module>
     <module>edge-agent</module>
     <module>core/audit</module>
     <module>core/consent</module>
-    <module>page</module>
-    <module>keeper</module>
-    <module>partner</module>
-    <module>host</module>
+    <module>federation/page</module>
+    <module>federation/keeper</module>
+    <module>federation/partner</module>
+    <module>federation/host</module>
     <module>cli/experiments</module>
     <module>tests/benchmarks</module>
     <module>cli/console</module>

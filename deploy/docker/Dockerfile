@@ -19,7 +19,7 @@ RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing
     esac && \
     sh mvnw --batch-mode --no-transfer-progress package -pl cli/console -am -DskipTests -Dcompiler.checks=-XepDisableAllChecks \
       -P "$platform,!$other" -Djavacpp.platform=$platform && \
-    mkdir /built && mv cli/console/target/lib cli/console/target/coppice-console-*.jar partner/target/class-path /built
+    mkdir /built && mv cli/console/target/lib cli/console/target/coppice-console-*.jar federation/partner/target/class-path /built
 
 FROM eclipse-temurin:25-jdk AS parts
 COPY --chmod=755 coppice deploy/docker/image/ /opt/coppice/

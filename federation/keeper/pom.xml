@@ -7,35 +7,31 @@
     <groupId>io.coppice</groupId>
     <artifactId>coppice</artifactId>
     <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
-  <artifactId>coppice-host</artifactId>
-  <name>Coppice: host</name>
-  <description>The operator's side of a coalition: all services in one process, and the life of runs.</description>
+  <artifactId>coppice-keeper</artifactId>
+  <name>Coppice: keeper</name>
+  <description>Micronaut service: unblinds the sums of private runs.</description>
 
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-audit</artifactId>
+      <artifactId>coppice-consent</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-aggregator-streams</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-pruning-service</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
-      <artifactId>coppice-relay</artifactId>
+      <artifactId>coppice-service-common</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-embedded</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-page</artifactId>
+      <artifactId>coppice-schemas</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
     </dependency>
   </dependencies>
 </project>

@@ -7,30 +7,36 @@
     <groupId>io.coppice</groupId>
     <artifactId>coppice</artifactId>
     <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
-  <artifactId>coppice-keeper</artifactId>
-  <name>Coppice: keeper</name>
-  <description>Micronaut service: unblinds the sums of private runs.</description>
+  <artifactId>coppice-host</artifactId>
+  <name>Coppice: host</name>
+  <description>The operator's side of a coalition: all services in one process, and the life of runs.</description>
 
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-consent</artifactId>
+      <artifactId>coppice-audit</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-service-common</artifactId>
+      <artifactId>coppice-aggregator-streams</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-pruning-service</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-relay</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-embedded</artifactId>
-      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-schemas</artifactId>
-      <type>test-jar</type>
-      <scope>test</scope>
+      <artifactId>coppice-page</artifactId>
     </dependency>
   </dependencies>
 </project>

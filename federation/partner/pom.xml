@@ -7,6 +7,7 @@
     <groupId>io.coppice</groupId>
     <artifactId>coppice</artifactId>
     <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>coppice-partner</artifactId>
   <name>Coppice: partner</name>
