@@ -25,9 +25,15 @@
 
   <modules>
     <module>core/registry-client</module>
+    <module>core/common</module>
     <module>schemas</module>
+    <module>core/engine</module>
+    <module>core/pruning</module>
+    <module>core/data</module>
     <module>core/learning</module>
+    <module>core/inference</module>
     <module>core/run</module>
+    <module>core/planner</module>
     <module>federation/embedded</module>
     <module>aggregator-streams</module>
     <module>core/service-common</module>
@@ -39,6 +45,7 @@
     <module>federation/page</module>
     <module>federation/keeper</module>
     <module>federation/partner</module>
+    <module>federation/serving</module>
     <module>federation/host</module>
     <module>cli/experiments</module>
     <module>tests/benchmarks</module>
@@ -102,6 +109,62 @@
   <dependencyManagement>
     <dependencies>
       <!-- Ours -->
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-common</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-engine</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-pruning</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-data</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-inference</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-planner</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-serving</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-engine</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-learning</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.coppice</groupId>
+        <artifactId>coppice-run</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
       <dependency>
         <groupId>io.coppice</groupId>
         <artifactId>coppice-registry-client</artifactId>

@@ -14,6 +14,10 @@
 
   <dependencies>
     <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-common</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
     </dependency>

@@ -11,7 +11,7 @@
   </parent>
   <artifactId>coppice-learning</artifactId>
   <name>Coppice: learning</name>
-  <description>Pure computation, no Kafka: parameters, masks, networks, training, pruning decisions, data.</description>
+  <description>Training, evaluation, and the import and export of networks.</description>
 
   <properties>
     <!-- The Vector API needs the optimising compiler. -->
@@ -19,85 +19,39 @@
   </properties>
 
   <dependencies>
-    <!-- For networks that only infer, in the programs that ask for it. Training never uses it. -->
     <dependency>
-      <groupId>org.nd4j</groupId>
-      <artifactId>nd4j-native</artifactId>
-      <optional>true</optional>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-pruning</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.nd4j</groupId>
-      <artifactId>nd4j-native</artifactId>
-      <classifier>${nd4j.platform}</classifier>
-      <scope>runtime</scope>
-      <optional>true</optional>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-data</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
-      <artifactId>jackson-databind</artifactId>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-engine</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.datatype</groupId>
-      <artifactId>jackson-datatype-jdk8</artifactId>
+      <groupId>org.nd4j</groupId>
+      <artifactId>nd4j-native</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.apache.avro</groupId>
-      <artifactId>avro</artifactId>
+      <groupId>org.nd4j</groupId>
+      <artifactId>nd4j-native</artifactId>
+      <classifier>${nd4j.platform}</classifier>
+      <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.jspecify</groupId>
-      <artifactId>jspecify</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.slf4j</groupId>
-      <artifactId>slf4j-api</artifactId>
-    </dependency>
-    <!-- Data: options in YAML, tables in CSV and Parquet. -->
-    <dependency>
-      <groupId>org.yaml</groupId>
-      <artifactId>snakeyaml</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>de.siegmar</groupId>
-      <artifactId>fastcsv</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.dhatim</groupId>
-      <artifactId>fastexcel-reader</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.hardwood</groupId>
-      <artifactId>hardwood-core</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.xerial.snappy</groupId>
-      <artifactId>snappy-java</artifactId>
-      <scope>runtime</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.github.luben</groupId>
-      <artifactId>zstd-jni</artifactId>
-      <classifier>${zstd.platform}</classifier>
-      <scope>runtime</scope>
-    </dependency>
-    <!-- Images: WebP, and how a camera was held. -->
-    <dependency>
-      <groupId>com.twelvemonkeys.imageio</groupId>
-      <artifactId>imageio-webp</artifactId>
-      <scope>runtime</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.drewnoakes</groupId>
-      <artifactId>metadata-extractor</artifactId>
-    </dependency>
-    <!-- Videos: what moves in front of a fixed camera. -->
-    <dependency>
-      <groupId>org.boofcv</groupId>
-      <artifactId>boofcv-feature</artifactId>
+      <groupId>com.microsoft.onnxruntime</groupId>
+      <artifactId>onnxruntime</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
@@ -115,11 +69,6 @@
     <dependency>
       <groupId>net.jqwik</groupId>
       <artifactId>jqwik</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.microsoft.onnxruntime</groupId>
-      <artifactId>onnxruntime</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

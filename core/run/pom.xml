@@ -26,11 +26,6 @@
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
-    <!-- For run definition files, in the version that reads the services' configuration. -->
-    <dependency>
-      <groupId>org.yaml</groupId>
-      <artifactId>snakeyaml</artifactId>
-    </dependency>
     <dependency>
       <groupId>net.jqwik</groupId>
       <artifactId>jqwik</artifactId>
@@ -44,21 +39,6 @@
     </dependency>
   </dependencies>
   <build>
-    <resources>
-      <resource>
-        <directory>src/main/resources</directory>
-        <filtering>true</filtering>
-        <includes>
-          <include>coppice-version.txt</include>
-        </includes>
-      </resource>
-      <resource>
-        <directory>src/main/resources</directory>
-        <excludes>
-          <exclude>coppice-version.txt</exclude>
-        </excludes>
-      </resource>
-    </resources>
     <plugins>
       <!-- Classes for the state of a run, as its coordinator stores it. -->
       <plugin>
@@ -76,6 +56,19 @@
               <stringType>String</stringType>
               <fieldVisibility>PRIVATE</fieldVisibility>
             </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- Ledgers and a policy, for the planner's tests. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>tests</id>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
           </execution>
         </executions>
       </plugin>

@@ -16,6 +16,10 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
+      <artifactId>coppice-planner</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
       <artifactId>coppice-audit</artifactId>
     </dependency>
     <dependency>

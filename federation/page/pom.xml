@@ -84,6 +84,11 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-planner</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

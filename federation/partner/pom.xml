@@ -16,6 +16,10 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
+      <artifactId>coppice-inference</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
       <artifactId>coppice-edge-agent</artifactId>
       <exclusions>
         <exclusion>

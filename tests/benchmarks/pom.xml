@@ -16,6 +16,14 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
+      <artifactId>coppice-planner</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-inference</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
       <artifactId>coppice-aggregator-streams</artifactId>
     </dependency>
     <dependency>

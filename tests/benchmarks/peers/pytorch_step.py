@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Times dense networks in PyTorch on one thread, to compare with tests/benchmarks/run ModelBenchmark.
 
-The networks and their initial values are those of Coppice (core/learning/.../nn/Networks.java). A step is plain SGD with 20
+The networks and their initial values are those of Coppice (core/engine/.../nn/Networks.java). A step is plain SGD with 20
 images (zero_grad, forward, loss, backward, optimizer.step); inference is one image without gradients. Figures are CPU
 time, the median of all runs. Needs Python 3.9 and PyTorch 1.13 or newer with an optimised BLAS.
 """

@@ -1,6 +1,6 @@
 package io.coppice.aggregator;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.schemas.ClusterConfig;
 import java.nio.file.Path;

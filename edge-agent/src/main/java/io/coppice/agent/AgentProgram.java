@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.schemas.LogKeys;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
@@ -96,13 +97,13 @@ public final class AgentProgram extends Program {
 
   @Override
   protected void prepare(ClusterOptions cluster) {
-    UserError.checkName("--id", id);
+    LogKeys.checkGivenName("--id", id);
     slot = Optional.ofNullable(slots).map(this::takeSlot);
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
     cluster.forAgent(name);
     Terms terms = terms();
     AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
-    runs.forEach(run -> UserError.checkName("--run", run));
+    runs.forEach(run -> LogKeys.checkGivenName("--run", run));
     speed = UserError.reading("--link", () -> DeviceLink.ofSpeed(link));
     Path spent =
         budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");

@@ -1,6 +1,6 @@
 package io.coppice.agent;
 
-import io.coppice.schemas.LockFile;
+import io.coppice.common.LockFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

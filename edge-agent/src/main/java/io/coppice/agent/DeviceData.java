@@ -6,7 +6,7 @@ import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.coppice.agent;
 
-import static io.coppice.learning.Preconditions.checkArgument;
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;

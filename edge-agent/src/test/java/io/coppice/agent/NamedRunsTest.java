@@ -6,7 +6,7 @@ import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.testing.Definitions;
 import java.util.List;
 import java.util.Optional;

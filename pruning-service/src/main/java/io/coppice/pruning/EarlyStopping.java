@@ -1,12 +1,12 @@
 package io.coppice.pruning;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;

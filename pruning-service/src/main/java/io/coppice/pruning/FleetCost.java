@@ -1,6 +1,6 @@
 package io.coppice.pruning;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.RunDefinition;

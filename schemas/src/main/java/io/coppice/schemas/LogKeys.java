@@ -1,5 +1,7 @@
 package io.coppice.schemas;
 
+import io.coppice.run.user.UserError;
+import io.coppice.common.Failures;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -71,5 +73,14 @@ public final class LogKeys {
   /** Partition of a topic by run: Kafka's default for the run id as key. */
   public static int runPartition(String runId, int partitions) {
     return Utils.toPositive(Utils.murmur2(runId.getBytes(StandardCharsets.UTF_8))) % partitions;
+  }
+
+  /**
+   * Checks the name that a user gave to a run, an agent or a partner.
+   *
+   * @throws UserError if it is not allowed; the message begins with the option
+   */
+  public static void checkGivenName(String option, String name) {
+    Failures.throwIf(nameFault(option, name), UserError::badInput);
   }
 }

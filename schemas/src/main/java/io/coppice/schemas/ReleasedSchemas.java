@@ -1,5 +1,6 @@
 package io.coppice.schemas;
 
+import io.coppice.common.Resources;
 import java.nio.ByteBuffer;
 import java.util.SortedMap;
 import java.util.TreeMap;

@@ -1,5 +1,6 @@
 package io.coppice.schemas;
 
+import io.coppice.common.Failures;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

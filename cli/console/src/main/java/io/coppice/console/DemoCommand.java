@@ -3,7 +3,7 @@ package io.coppice.console;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.demo.Demo;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 class CoppiceTest {
 
   private static final Path CASES =
-      Repository.file("core/learning/src/test/resources/mask-decision-cases");
+      Repository.file("core/pruning/src/test/resources/mask-decision-cases");
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /** Otherwise, the other options of the group would silently get their defaults. */

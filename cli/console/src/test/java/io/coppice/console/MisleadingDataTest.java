@@ -9,7 +9,7 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.nn.Shape;
 import io.coppice.run.LogData;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;

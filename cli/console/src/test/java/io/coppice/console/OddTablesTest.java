@@ -13,7 +13,7 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;

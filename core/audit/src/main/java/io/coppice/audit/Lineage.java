@@ -1,6 +1,6 @@
 package io.coppice.audit;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -11,7 +11,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;

@@ -1,6 +1,6 @@
 package io.coppice.audit;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;

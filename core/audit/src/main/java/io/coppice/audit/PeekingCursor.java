@@ -4,7 +4,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.util.List;

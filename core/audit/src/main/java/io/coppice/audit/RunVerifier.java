@@ -13,7 +13,7 @@ import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.privacy.StartModel;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.run.view.Outages;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;

@@ -8,7 +8,7 @@ import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.ModelRules;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;

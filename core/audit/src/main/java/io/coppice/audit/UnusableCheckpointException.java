@@ -1,6 +1,6 @@
 package io.coppice.audit;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 /** A verification cannot start from a checkpoint. The message is one sentence. */
 public final class UnusableCheckpointException extends RuntimeException {

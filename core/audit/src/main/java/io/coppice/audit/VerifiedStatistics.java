@@ -12,7 +12,7 @@ import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.run.user.UserError;
 import java.time.Duration;
 import java.time.Instant;

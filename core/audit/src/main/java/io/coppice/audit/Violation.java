@@ -1,11 +1,11 @@
 package io.coppice.audit;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 import io.coppice.run.Fault;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.EarlierRound;

@@ -10,7 +10,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;

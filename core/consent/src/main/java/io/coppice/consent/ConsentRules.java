@@ -8,7 +8,7 @@ import io.coppice.consent.Decision.Subject;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Recipe;
+import io.coppice.planner.Recipe;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.settings.KnownNetwork;

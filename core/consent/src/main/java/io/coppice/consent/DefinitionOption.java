@@ -1,6 +1,6 @@
 package io.coppice.consent;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.run.user.UserError;
 import java.util.Locale;

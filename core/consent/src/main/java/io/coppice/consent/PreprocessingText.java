@@ -6,7 +6,7 @@ import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.coppice.consent.PartnerSets.Word;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.settings.DisclosureLimits;

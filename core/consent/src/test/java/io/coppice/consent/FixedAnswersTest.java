@@ -10,7 +10,7 @@ import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;

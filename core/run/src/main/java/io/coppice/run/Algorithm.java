@@ -1,6 +1,6 @@
 package io.coppice.run;
 
-import static io.coppice.learning.Preconditions.illegal;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;

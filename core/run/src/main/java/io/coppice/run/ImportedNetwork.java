@@ -1,7 +1,7 @@
 package io.coppice.run;
 
-import static io.coppice.learning.Preconditions.checkArgument;
-import static io.coppice.learning.Preconditions.illegal;
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;

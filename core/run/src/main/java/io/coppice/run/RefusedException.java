@@ -1,6 +1,6 @@
 package io.coppice.run;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 import io.coppice.schemas.AbsenceReason;
 import java.util.Optional;

@@ -1,6 +1,6 @@
 package io.coppice.run;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
@@ -17,7 +17,7 @@ import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.learning.training.SoloTrainer;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;

@@ -1,6 +1,6 @@
 package io.coppice.service;
 
-import io.coppice.run.user.Shell;
+import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import java.nio.file.Files;

@@ -6,7 +6,7 @@ import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;

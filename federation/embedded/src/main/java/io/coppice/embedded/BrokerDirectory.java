@@ -1,7 +1,7 @@
 package io.coppice.embedded;
 
-import io.coppice.schemas.Failures;
-import io.coppice.schemas.LockFile;
+import io.coppice.common.Failures;
+import io.coppice.common.LockFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;

@@ -1,6 +1,6 @@
 package io.coppice.embedded;
 
-import io.coppice.schemas.Resources;
+import io.coppice.common.Resources;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.io.StringReader;

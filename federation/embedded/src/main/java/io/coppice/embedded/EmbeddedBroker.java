@@ -1,6 +1,6 @@
 package io.coppice.embedded;
 
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -4,7 +4,7 @@ import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
 import io.coppice.run.settings.Rules;

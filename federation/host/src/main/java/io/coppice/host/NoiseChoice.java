@@ -5,14 +5,14 @@ import static io.coppice.run.privacy.GaussianAccountant.epsilon;
 import static io.coppice.run.privacy.GaussianAccountant.muSquared;
 
 import io.coppice.learning.data.Notation;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.Shell;
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -2,10 +2,10 @@ package io.coppice.host;
 
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
+import io.coppice.planner.Continuation;
 import io.coppice.run.log.Log;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.Shell;
+import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;

@@ -2,7 +2,7 @@ package io.coppice.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.schemas.TrainingRun;
 import java.time.Duration;
 import java.time.Instant;

@@ -4,7 +4,7 @@ import static io.coppice.run.privacy.GaussianAccountant.muSquared;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.settings.Settings;

@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.schemas.LogKeys;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.PartnerHome;
@@ -9,7 +10,7 @@ import io.coppice.run.log.Log;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.LockFile;
+import io.coppice.common.LockFile;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
@@ -58,7 +59,7 @@ public final class KeeperProgram extends Program {
 
   @Override
   protected void prepare(ClusterOptions cluster) {
-    UserError.checkName("--partner", partner);
+    LogKeys.checkGivenName("--partner", partner);
     KeyPair key = UserError.reading("--key-file", () -> KeyFile.read(keyFile));
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.coppice.keeper;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.schemas.LockFile;
+import io.coppice.common.LockFile;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;

@@ -23,7 +23,7 @@ import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.page.web.PageAccess;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.Log;
 import io.coppice.run.view.RoundProgress;

@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.schemas.LogKeys;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
@@ -40,7 +41,7 @@ import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.LockFile;
+import io.coppice.common.LockFile;
 import io.coppice.service.Chores;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Files;
@@ -414,7 +415,7 @@ public final class PartnerNode implements AutoCloseable {
    * @throws UserError if the run gives this partner no verified model, or the partner ends before
    */
   public Path awaitModel(String runId) throws InterruptedException {
-    UserError.checkName("The run", runId);
+    LogKeys.checkGivenName("The run", runId);
     if (files.isEmpty()) {
       throw UserError.badInput("A partner with a trainer stores no models: use awaitParameters.");
     }
@@ -454,7 +455,7 @@ public final class PartnerNode implements AutoCloseable {
    */
   public float[] awaitParameters(Optional<String> runId, BiConsumer<String, float[]> early)
       throws InterruptedException {
-    runId.ifPresent(id -> UserError.checkName("The run", id));
+    runId.ifPresent(id -> LogKeys.checkGivenName("The run", id));
     TrainerWorkload own =
         trainer.orElseThrow(
             () -> UserError.badInput("This partner has no trainer: use awaitModel."));

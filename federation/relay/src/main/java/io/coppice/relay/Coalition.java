@@ -7,7 +7,7 @@ import io.coppice.run.relay.Membership;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import io.coppice.schemas.keys.KeyFile;
 import java.io.IOException;
 import java.io.StringWriter;

@@ -2,7 +2,7 @@ package io.coppice.relay;
 
 import io.coppice.run.log.Place;
 import io.coppice.run.relay.Wire;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
 import java.time.Duration;
 import java.util.Map;

@@ -9,7 +9,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.KeyFileException;
 import io.coppice.schemas.keys.PublicKeys;
@@ -179,7 +179,7 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
    * @throws UserError if the name is not allowed
    */
   public Invitation invite(String name, Optional<String> certificate) throws IOException {
-    UserError.checkName("A partner's name", name);
+    LogKeys.checkGivenName("A partner's name", name);
     if (name.endsWith(AGENT)) {
       throw UserError.badInput(
           "A partner's name must not end with '" + AGENT + "', as its agent's does.");

@@ -10,7 +10,7 @@ import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.Wire.Written;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
 import io.coppice.service.Supervised;

@@ -8,7 +8,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateShape;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;

@@ -1,6 +1,6 @@
 package io.coppice.example;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;

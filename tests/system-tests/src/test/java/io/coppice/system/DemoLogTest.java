@@ -10,7 +10,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;

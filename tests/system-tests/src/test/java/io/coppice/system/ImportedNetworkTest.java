@@ -11,7 +11,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.log.LogRecord;

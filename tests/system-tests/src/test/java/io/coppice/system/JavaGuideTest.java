@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.user.CoppiceVersion;
+import io.coppice.common.CoppiceVersion;
 import io.coppice.testing.Repository;
 import java.io.File;
 import java.io.IOException;

@@ -15,7 +15,7 @@ import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Door;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.Invitation;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.keys.TrustedKeysFile;

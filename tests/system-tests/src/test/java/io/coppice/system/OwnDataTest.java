@@ -18,7 +18,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.model.RunModels;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;

@@ -29,7 +29,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Repository;
 import io.coppice.testing.Tools;

@@ -11,7 +11,7 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.Continuation;
+import io.coppice.planner.Continuation;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.RecordCursor;
 import io.coppice.run.policy.MaskPolicy;

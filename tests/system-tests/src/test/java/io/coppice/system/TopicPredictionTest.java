@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.console.predict.Stays;
+import io.coppice.serving.Stays;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.schemas.HttpPort;
+import io.coppice.common.HttpPort;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;

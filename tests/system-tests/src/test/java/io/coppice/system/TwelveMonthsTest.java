@@ -9,7 +9,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.RelayException;
-import io.coppice.run.user.CoppiceVersion;
+import io.coppice.common.CoppiceVersion;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import java.io.IOException;

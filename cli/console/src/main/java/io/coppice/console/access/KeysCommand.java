@@ -1,6 +1,6 @@
 package io.coppice.console.access;
 
-import io.coppice.run.draft.LocalPartners;
+import io.coppice.planner.LocalPartners;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;

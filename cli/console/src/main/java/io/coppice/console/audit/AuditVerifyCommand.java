@@ -16,7 +16,7 @@ import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.EventText;
 import io.coppice.run.view.PrivacyGuarantee;

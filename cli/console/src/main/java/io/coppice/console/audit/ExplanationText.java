@@ -1,7 +1,7 @@
 package io.coppice.console.audit;
 
-import static io.coppice.run.user.Figures.count;
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.count;
+import static io.coppice.common.Figures.decimals;
 
 import io.coppice.audit.explain.Explanation;
 import io.coppice.audit.explain.Explanation.Contribution;
@@ -12,9 +12,9 @@ import io.coppice.audit.explain.Explanation.MaskInForce;
 import io.coppice.audit.explain.Explanation.Opening;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.Explanation.Rejection;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.PlainText;
-import io.coppice.run.user.TextTable;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
+import io.coppice.common.TextTable;
 import io.coppice.schemas.CloseReason;
 import java.io.PrintWriter;
 import java.util.List;

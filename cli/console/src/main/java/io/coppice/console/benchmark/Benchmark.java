@@ -8,7 +8,7 @@ import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.training.Predictor;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;

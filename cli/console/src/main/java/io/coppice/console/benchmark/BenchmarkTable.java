@@ -1,15 +1,15 @@
 package io.coppice.console.benchmark;
 
-import static io.coppice.run.user.Figures.bytes;
-import static io.coppice.run.user.Figures.count;
-import static io.coppice.run.user.Figures.decimals;
-import static io.coppice.run.user.Figures.digits;
+import static io.coppice.common.Figures.bytes;
+import static io.coppice.common.Figures.count;
+import static io.coppice.common.Figures.decimals;
+import static io.coppice.common.Figures.digits;
 
 import io.coppice.console.common.LoggedModel;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.Network.LayerChoice;
-import io.coppice.run.user.TextTable;
+import io.coppice.common.TextTable;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

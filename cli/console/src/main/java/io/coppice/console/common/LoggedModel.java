@@ -6,7 +6,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;

@@ -1,6 +1,6 @@
 package io.coppice.console.common;
 
-import io.coppice.run.user.PlainText;
+import io.coppice.common.PlainText;
 import java.io.PrintWriter;
 import java.util.LinkedHashSet;
 import java.util.Set;

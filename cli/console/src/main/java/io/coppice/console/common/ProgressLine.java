@@ -1,6 +1,6 @@
 package io.coppice.console.common;
 
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.io.PrintWriter;
 import java.util.Locale;
 

@@ -1,6 +1,6 @@
 package io.coppice.console.common;
 
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import java.nio.file.Path;

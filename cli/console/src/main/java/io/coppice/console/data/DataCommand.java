@@ -5,7 +5,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;

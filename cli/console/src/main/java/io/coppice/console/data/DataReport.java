@@ -1,7 +1,7 @@
 package io.coppice.console.data;
 
-import static io.coppice.run.user.Figures.count;
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.count;
+import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.experiments.federation.LocalData;
@@ -17,13 +17,13 @@ import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.DataDefaults;
-import io.coppice.run.draft.RunDraft;
-import io.coppice.run.draft.TrainingDefaults;
+import io.coppice.planner.DataDefaults;
+import io.coppice.planner.RunDraft;
+import io.coppice.planner.TrainingDefaults;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.user.PlainText;
-import io.coppice.run.user.Shell;
-import io.coppice.run.user.TextTable;
+import io.coppice.common.PlainText;
+import io.coppice.common.Shell;
+import io.coppice.common.TextTable;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;

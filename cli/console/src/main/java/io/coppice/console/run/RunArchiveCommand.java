@@ -5,7 +5,7 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunArchiver;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import picocli.CommandLine.ArgGroup;

@@ -2,7 +2,7 @@ package io.coppice.console.run;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import java.util.List;

@@ -4,7 +4,7 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.Shell;
+import io.coppice.common.Shell;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;

@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import io.coppice.schemas.LogKeys;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -10,11 +11,11 @@ import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.PlainText;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Files;
@@ -78,7 +79,7 @@ public final class StatisticsCommand extends Subcommand {
 
   private TrainingRun.Builder definition() {
     String id = runId == null ? LocalDateTime.now(ZoneId.systemDefault()).format(NEW_ID) : runId;
-    UserError.checkName("RUN", id);
+    LogKeys.checkGivenName("RUN", id);
     RunDraft given =
         (file == null ? new RunDraft() : new RunDraft().file(file)).orElse("privacy", "true");
     return StatisticsRun.definition(

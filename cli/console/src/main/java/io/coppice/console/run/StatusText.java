@@ -1,11 +1,11 @@
 package io.coppice.console.run;
 
-import static io.coppice.run.user.Figures.clock;
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.clock;
+import static io.coppice.common.Figures.decimals;
 
-import io.coppice.run.draft.SettingsText;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.TextTable;
+import io.coppice.planner.SettingsText;
+import io.coppice.common.Figures;
+import io.coppice.common.TextTable;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;

@@ -1,13 +1,13 @@
 package io.coppice.console.tail;
 
-import static io.coppice.run.user.Figures.bytes;
-import static io.coppice.run.user.Figures.count;
+import static io.coppice.common.Figures.bytes;
+import static io.coppice.common.Figures.count;
 
-import io.coppice.run.draft.SettingsText;
+import io.coppice.planner.SettingsText;
 import io.coppice.run.ledger.ShardValues;
-import io.coppice.run.user.Digests;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.PlainText;
+import io.coppice.schemas.Digests;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateShard;

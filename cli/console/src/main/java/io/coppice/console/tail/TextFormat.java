@@ -1,9 +1,9 @@
 package io.coppice.console.tail;
 
-import static io.coppice.run.user.Figures.count;
+import static io.coppice.common.Figures.count;
 
 import io.coppice.run.log.LogRecord;
-import io.coppice.run.user.PlainText;
+import io.coppice.common.PlainText;
 import io.coppice.schemas.Topic;
 import java.time.Instant;
 import java.time.ZoneOffset;

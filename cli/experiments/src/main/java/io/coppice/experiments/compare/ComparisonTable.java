@@ -1,11 +1,11 @@
 package io.coppice.experiments.compare;
 
-import static io.coppice.run.user.Figures.bytes;
-import static io.coppice.run.user.Figures.decimals;
-import static io.coppice.run.user.Figures.duration;
+import static io.coppice.common.Figures.bytes;
+import static io.coppice.common.Figures.decimals;
+import static io.coppice.common.Figures.duration;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;

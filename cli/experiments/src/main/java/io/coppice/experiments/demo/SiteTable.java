@@ -1,6 +1,6 @@
 package io.coppice.experiments.demo;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -12,9 +12,9 @@ import io.coppice.partner.models.Personalisation;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.PlainText;
-import io.coppice.run.user.TextTable;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
+import io.coppice.common.TextTable;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.PrintWriter;

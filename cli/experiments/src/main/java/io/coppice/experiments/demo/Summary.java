@@ -1,9 +1,9 @@
 package io.coppice.experiments.demo;
 
-import static io.coppice.run.user.Figures.bytes;
-import static io.coppice.run.user.Figures.clock;
-import static io.coppice.run.user.Figures.count;
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.bytes;
+import static io.coppice.common.Figures.clock;
+import static io.coppice.common.Figures.count;
+import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;

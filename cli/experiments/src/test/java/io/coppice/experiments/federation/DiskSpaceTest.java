@@ -2,7 +2,7 @@ package io.coppice.experiments.federation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

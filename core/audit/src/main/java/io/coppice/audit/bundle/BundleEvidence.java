@@ -1,6 +1,6 @@
 package io.coppice.audit.bundle;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;

@@ -1,6 +1,6 @@
 package io.coppice.audit.bundle;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.schemas.Topic;
 

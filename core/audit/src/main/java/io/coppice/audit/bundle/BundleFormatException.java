@@ -1,6 +1,6 @@
 package io.coppice.audit.bundle;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 /** A directory is not a readable bundle. The message is one sentence for the user. */
 public final class BundleFormatException extends RuntimeException {

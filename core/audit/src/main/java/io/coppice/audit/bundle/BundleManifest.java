@@ -1,6 +1,6 @@
 package io.coppice.audit.bundle;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonValue;
@@ -15,7 +15,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

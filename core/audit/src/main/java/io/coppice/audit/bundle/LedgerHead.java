@@ -2,7 +2,7 @@ package io.coppice.audit.bundle;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogRecord;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunFinished;

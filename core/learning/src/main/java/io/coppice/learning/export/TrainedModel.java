@@ -1,6 +1,6 @@
 package io.coppice.learning.export;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;

@@ -1,13 +1,13 @@
 package io.coppice.learning.onnx;
 
-import static io.coppice.learning.Numbers.floats;
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Numbers.floats;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

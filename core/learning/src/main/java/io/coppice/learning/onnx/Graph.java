@@ -1,7 +1,7 @@
 package io.coppice.learning.onnx;
 
-import static io.coppice.learning.Preconditions.checkArgument;
-import static io.coppice.learning.Preconditions.illegal;
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.GraphProto;

@@ -1,6 +1,6 @@
 package io.coppice.learning.onnx;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.coppice.learning.data.DataFormatException;

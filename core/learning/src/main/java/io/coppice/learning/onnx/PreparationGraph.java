@@ -1,6 +1,6 @@
 package io.coppice.learning.onnx;
 
-import static io.coppice.learning.Numbers.floats;
+import static io.coppice.common.Numbers.floats;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;

@@ -1,6 +1,6 @@
 package io.coppice.learning.onnx;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.nn.Axis;
 import java.util.Arrays;

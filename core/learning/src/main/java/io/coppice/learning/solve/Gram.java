@@ -1,6 +1,6 @@
 package io.coppice.learning.solve;
 
-import io.coppice.learning.Numbers;
+import io.coppice.common.Numbers;
 import java.nio.DoubleBuffer;
 import java.util.Arrays;
 import java.util.stream.IntStream;

@@ -1,6 +1,6 @@
 package io.coppice.learning.solve;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.learning.data.DataFormatException;

@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import static io.coppice.learning.Numbers.median;
+import static io.coppice.common.Numbers.median;
 
 import io.coppice.learning.aggregation.WeightedSum;
 import io.coppice.learning.data.Dataset;

@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import java.util.Arrays;
 import java.util.Collections;

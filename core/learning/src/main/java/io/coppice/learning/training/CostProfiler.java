@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import static io.coppice.learning.Numbers.median;
+import static io.coppice.common.Numbers.median;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
@@ -11,7 +11,7 @@ import io.coppice.learning.model.RandomMask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.Collect;
@@ -13,7 +13,7 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.MaskDecision;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import java.util.Arrays;
 import java.util.OptionalDouble;
 import java.util.concurrent.CancellationException;

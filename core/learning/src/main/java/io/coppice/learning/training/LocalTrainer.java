@@ -1,7 +1,7 @@
 package io.coppice.learning.training;
 
-import static io.coppice.learning.Preconditions.checkArgument;
-import static io.coppice.learning.Preconditions.illegal;
+import static io.coppice.common.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.Collect;

@@ -11,7 +11,7 @@ import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.MaskDecision;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

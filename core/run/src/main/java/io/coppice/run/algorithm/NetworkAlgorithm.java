@@ -1,6 +1,6 @@
 package io.coppice.run.algorithm;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.InitialParameters;

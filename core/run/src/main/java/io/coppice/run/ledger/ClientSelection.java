@@ -1,6 +1,6 @@
 package io.coppice.run.ledger;
 
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.coppice.run.ledger;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 import io.coppice.run.UpdateLimits;
 import io.coppice.schemas.RoundClosed;

@@ -8,7 +8,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateShape;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.RunKeys;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.CloseReason;

@@ -2,7 +2,7 @@ package io.coppice.run.log;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.coppice.run.log;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
@@ -9,7 +9,7 @@ import io.coppice.run.settings.Rules;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;

@@ -1,6 +1,6 @@
 package io.coppice.run.model;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
@@ -13,7 +13,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;

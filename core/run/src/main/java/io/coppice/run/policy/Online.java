@@ -1,12 +1,12 @@
 package io.coppice.run.policy;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.MagnitudePruning;
 import io.coppice.learning.pruning.OnlineDensity;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;

@@ -1,6 +1,6 @@
 package io.coppice.run.policy;
 
-import static io.coppice.learning.Preconditions.illegal;
+import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.MaskDecision;

@@ -1,6 +1,6 @@
 package io.coppice.run.privacy;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Partner;

@@ -1,6 +1,6 @@
 package io.coppice.run.relay;
 
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.io.InputStream;

@@ -5,7 +5,7 @@ import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.run.relay.Wire.Index;
 import io.coppice.run.relay.Wire.Named;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -7,7 +7,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.IOException;
 import java.io.Reader;

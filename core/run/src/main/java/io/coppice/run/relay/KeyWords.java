@@ -2,7 +2,7 @@ package io.coppice.run.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.coppice.schemas.Resources;
+import io.coppice.common.Resources;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.util.Base64;

@@ -1,6 +1,6 @@
 package io.coppice.run.relay;
 
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;

@@ -1,7 +1,7 @@
 package io.coppice.run.relay;
 
 import io.coppice.run.relay.Wire.Named;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,6 +1,6 @@
 package io.coppice.run.relay;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 
 /** A relay cannot be reached, or refuses a request. The message is one sentence for the user. */
 public final class RelayException extends RuntimeException {

@@ -6,7 +6,7 @@ import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.relay.RelayClient.Request;
 import io.coppice.run.relay.Wire.Written;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.coppice.run.settings;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;

@@ -5,7 +5,7 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TensorDefinition;

@@ -1,6 +1,6 @@
 package io.coppice.run.settings;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.model.Mask;

@@ -3,7 +3,7 @@ package io.coppice.run.view;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.run.user.CoppiceVersion;
+import io.coppice.common.CoppiceVersion;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentPresent;

@@ -1,10 +1,10 @@
 package io.coppice.run.view;
 
-import static io.coppice.run.user.Figures.count;
+import static io.coppice.common.Figures.count;
 
 import io.coppice.run.ledger.LedgerEvent;
-import io.coppice.run.user.Figures;
-import io.coppice.run.user.PlainText;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunStopped;

@@ -1,6 +1,6 @@
 package io.coppice.run.view;
 
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -12,7 +12,7 @@ import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,7 +1,7 @@
 package io.coppice.run.view;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package io.coppice.run.view;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -2,7 +2,7 @@ package io.coppice.run.view;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;

@@ -16,7 +16,7 @@ import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;

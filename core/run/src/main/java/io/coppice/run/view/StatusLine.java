@@ -1,10 +1,10 @@
 package io.coppice.run.view;
 
-import static io.coppice.run.user.Figures.bytes;
-import static io.coppice.run.user.Figures.count;
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.bytes;
+import static io.coppice.common.Figures.count;
+import static io.coppice.common.Figures.decimals;
 
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;

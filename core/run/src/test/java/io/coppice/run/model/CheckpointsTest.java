@@ -2,7 +2,7 @@ package io.coppice.run.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
 import io.coppice.run.model.Checkpoints.Checkpoint;

@@ -8,7 +8,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;

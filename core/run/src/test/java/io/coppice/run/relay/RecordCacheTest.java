@@ -3,7 +3,7 @@ package io.coppice.run.relay;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.log.Place;
-import io.coppice.run.user.Digests;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package io.coppice.page.terminal;
 
-import static io.coppice.run.user.Figures.clock;
+import static io.coppice.common.Figures.clock;
 
-import io.coppice.run.user.PlainText;
+import io.coppice.common.PlainText;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.StatusLine;

@@ -1,7 +1,7 @@
 package io.coppice.page.terminal;
 
-import static io.coppice.run.user.Figures.clock;
-import static io.coppice.run.user.Figures.decimals;
+import static io.coppice.common.Figures.clock;
+import static io.coppice.common.Figures.decimals;
 
 import io.coppice.run.view.EventText;
 import io.coppice.run.view.MetricsSummary;

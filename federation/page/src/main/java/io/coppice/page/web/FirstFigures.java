@@ -4,8 +4,8 @@ import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.page.live.LiveLog;
-import io.coppice.run.user.Figures;
-import io.coppice.schemas.Resources;
+import io.coppice.common.Figures;
+import io.coppice.common.Resources;
 import io.micronaut.context.annotation.Requires;
 import io.micronaut.http.MediaType;
 import io.micronaut.http.annotation.Controller;

@@ -1,6 +1,6 @@
 package io.coppice.partner.card;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -22,9 +22,9 @@ import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.CoppiceVersion;
-import io.coppice.run.user.Digests;
-import io.coppice.run.user.Figures;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.schemas.Digests;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
@@ -32,7 +32,7 @@ import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunFinished;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

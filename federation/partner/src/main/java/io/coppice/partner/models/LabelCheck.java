@@ -1,6 +1,6 @@
 package io.coppice.partner.models;
 
-import static io.coppice.learning.Preconditions.unless;
+import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;

@@ -15,7 +15,7 @@ import io.coppice.learning.training.SoloTrainer;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;

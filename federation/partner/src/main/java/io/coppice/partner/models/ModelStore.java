@@ -3,11 +3,11 @@ package io.coppice.partner.models;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.relay.Invitation;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -106,7 +106,7 @@ public record ModelStore(PartnerHome home) {
 
   /** The name comes from the log. */
   private static Path seriesLink(String series) {
-    UserError.checkName("The series", series);
+    LogKeys.checkGivenName("The series", series);
     return Path.of("series", series);
   }
 

@@ -1,6 +1,6 @@
 package io.coppice.partner.models;
 
-import static io.coppice.learning.Preconditions.format;
+import static io.coppice.common.Preconditions.format;
 import static java.util.stream.Collectors.toSet;
 
 import io.coppice.learning.data.DataFormatException;
@@ -20,10 +20,10 @@ import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.Log;
 import io.coppice.run.model.InitialModel;
-import io.coppice.run.user.CoppiceVersion;
-import io.coppice.run.user.Figures;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.WholeFile;
+import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

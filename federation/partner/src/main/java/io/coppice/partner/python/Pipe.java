@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
-import io.coppice.run.user.PlainText;
+import io.coppice.common.PlainText;
 import io.coppice.run.user.UserError;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;

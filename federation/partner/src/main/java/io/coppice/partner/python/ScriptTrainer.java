@@ -13,7 +13,7 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.TrainingRun;

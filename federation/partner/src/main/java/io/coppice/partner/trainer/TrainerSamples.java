@@ -1,6 +1,6 @@
 package io.coppice.partner.trainer;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;

@@ -1,6 +1,6 @@
 package io.coppice.partner.trainer;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.pruning.LargestImportance;
 import io.coppice.learning.training.ClippedGradientSum;

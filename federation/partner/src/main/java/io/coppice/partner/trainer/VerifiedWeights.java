@@ -4,7 +4,7 @@ import io.coppice.audit.Lineage;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.user.UserError;
-import io.coppice.schemas.Failures;
+import io.coppice.common.Failures;
 import java.util.function.Consumer;
 
 /** Gives an owner's own network only weights that pass the checks of a partner's current model. */

@@ -16,7 +16,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.predict.Model;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

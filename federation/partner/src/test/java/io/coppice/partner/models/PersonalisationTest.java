@@ -10,7 +10,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Scores;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.draft.RunDraft;
+import io.coppice.planner.RunDraft;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

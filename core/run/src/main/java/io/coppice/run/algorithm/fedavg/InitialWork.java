@@ -8,7 +8,7 @@ import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LocalTraining;

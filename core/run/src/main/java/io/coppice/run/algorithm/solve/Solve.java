@@ -1,6 +1,6 @@
 package io.coppice.run.algorithm.solve;
 
-import static io.coppice.learning.Preconditions.checkArgument;
+import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
@@ -27,7 +27,7 @@ import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.settings.Settings;
-import io.coppice.run.user.Figures;
+import io.coppice.common.Figures;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PruningPolicy;

@@ -2,7 +2,7 @@ package io.coppice.run.policy.example;
 
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.RandomMask;
-import io.coppice.learning.random.SplitMix64;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.Decision;

@@ -1,2 +1,0 @@
-/** Applies a model to data or to a stream of frames. */
-package io.coppice.console.predict;

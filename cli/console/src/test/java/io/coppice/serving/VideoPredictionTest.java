@@ -1,0 +1,389 @@
+package io.coppice.serving;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.console.CommandRun;
+import io.coppice.console.Coppice;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.ImageFit;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.Target;
+import io.coppice.learning.data.image.Frame;
+import io.coppice.learning.data.image.ImageInput;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.nn.Shape;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.testing.Await;
+import io.coppice.testing.JavaProcess;
+import io.coppice.testing.Tools;
+import java.io.File;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class VideoPredictionTest {
+  private static final DataSpec COLOURS = DataSpec.ofClasses(List.of("red", "green", "blue"));
+
+  @TempDir private Path directory;
+  private final StringWriter changes = new StringWriter();
+  private final StringWriter err = new StringWriter();
+  private final StringWriter rows = new StringWriter();
+  private final StringWriter events = new StringWriter();
+  private volatile boolean isStopped;
+
+  @BeforeAll
+  static void needFfmpeg() {
+    Tools.need(
+        Stream.of(System.getenv("PATH").split(File.pathSeparator))
+            .anyMatch(folder -> Files.isExecutable(Path.of(folder, "ffmpeg"))),
+        "ffmpeg");
+  }
+
+  @AfterEach
+  void stop() {
+    isStopped = true;
+  }
+
+  /** Its outputs are the colours of the first pixel. */
+  private static TrainedModel model(DataSpec data) {
+    Architecture network = new Architecture("logistic", 3, 8, 8, data.outputs());
+    float[] parameters = new float[network.layout().size()];
+    for (int c = 0; c < data.outputs(); c++) {
+      parameters[c * 192 + c * 64] = 20;
+    }
+    Loss loss = data.target().isPresent() ? Loss.SQUARED_ERROR : Loss.SOFTMAX_CROSS_ENTROPY;
+    return new TrainedModel(
+        "any", 0, 0, network, loss, data, Mask.full(network.layout()), parameters, "", List.of());
+  }
+
+  private Path ffmpeg(String options, String name) throws Exception {
+    Process process =
+        new ProcessBuilder(("ffmpeg -nostdin -v error " + options + " file:" + name).split(" "))
+            .directory(directory.toFile())
+            .start();
+    String errors = new String(process.getErrorStream().readAllBytes(), UTF_8);
+    assertThat(process.waitFor()).as(errors).isZero();
+    return directory.resolve(name);
+  }
+
+  /** A second each of red, blue and black. One red frame is green, and the next one is missing. */
+  private Path clip() throws Exception {
+    return ffmpeg(
+        "-f lavfi -i color=s=8x8:r=10:d=3,format=gbrp,geq=r='255*lt(X,4)*lt(N,10)*not(eq(N,4))'"
+            + ":g='255*lt(X,4)*eq(N,4)':b='255*lt(X,4)*between(N,10,19)',select='not(eq(n,5))'"
+            + " -c:v png",
+        "at12:00.mkv");
+  }
+
+  private Void predict(DataSpec data, Object given) throws Exception {
+    VideoSource source = VideoSource.of(given.toString(), "Linux");
+    try (VideoPrediction video =
+        new VideoPrediction(
+            Optional.of(new CurrentModel(ModelCard.of(model(data)))),
+            source,
+            new VideoOptions(Map.of(), false, Optional.empty(), Optional.empty()),
+            new AnswerCounts(),
+            new PrintWriter(changes),
+            new PrintWriter(err))) {
+      video.run(rows, false, events, Duration.ofSeconds(5), () -> isStopped);
+    }
+    return null;
+  }
+
+  @Test
+  void aFileGetsEveryAnswerButOnlyLastingChangesAreShown() throws Exception {
+    predict(COLOURS, clip());
+
+    assertThat(changes.toString().lines())
+        .containsExactly(
+            "0:00:00.000  red  1.00", "0:00:01.300  blue  0.80", "0:00:02.300  (no answer)");
+    assertThat(events.toString().lines())
+        .hasSize(3)
+        .contains(
+            "{\"event\":\"changes\",\"class\":\"blue\",\"probability\":0.8000,\"seconds\":1.300,\"model\":\"any@0\"}");
+    assertThat(rows.toString().lines())
+        .hasSize(30)
+        .startsWith("frame,seconds,smoothed,predicted,p_red,p_green,p_blue,warning")
+        .contains(
+            "5,0.400,red,green,0.0000,1.0000,0.0000,", "6,0.600,red,red,1.0000,0.0000,0.0000,")
+        .endsWith("29,2.900,,,,,,empty");
+    assertThat(err.toString()).startsWith("Frames: 29 in").contains(" 0 of them skipped.");
+  }
+
+  private CommandRun run(DataSpec data, Path video, String... options) throws IOException {
+    Path file = directory.resolve("model.onnx");
+    OnnxFile.write(model(data), "test", file);
+    return CommandRun.of(
+        Stream.concat(
+                Stream.of("predict", "--model=" + file, "--video=" + video), Stream.of(options))
+            .toArray(String[]::new));
+  }
+
+  /** A red and a blue square cross a green picture in opposite directions. */
+  private Path squares() throws Exception {
+    return ffmpeg(
+        "-f lavfi -i color=0x008000:s=160x90:r=10:d=3[a];color=red:s=20x20:r=10[b];color=blue:s=20x20:r=10[c];"
+            + "[a][b]overlay=x=80*t-30:y=10:shortest=1[d];[d][c]overlay=x=170-80*t:y=60:shortest=1 -c:v png",
+        "squares.mkv");
+  }
+
+  @Test
+  void objectsAndRegionsGetLinesRowsAndAVideo() throws Exception {
+    Path seen = directory.resolve("seen.avi");
+    CommandRun run =
+        run(
+            COLOURS,
+            squares(),
+            "--objects",
+            "--region=lawn=0,35,20,55",
+            "--json",
+            "--annotate=" + seen,
+            "--crops=" + directory.resolve("crops"));
+
+    assertThat(run.err())
+        .contains("0:00:00.000  lawn: green", "Objects: 2.")
+        .containsPattern("(?s)track (\\d) appears  red .*track \\1 leaves  red")
+        .containsPattern("(?s)track (\\d) appears  blue .*track \\1 leaves  blue");
+    assertThat(run.out())
+        .containsPattern(
+            "\\{\"frame\":11,\"seconds\":1.000,\"track\":\\d,\"left\":50,\"top\":10,\"right\":70,\"bottom\":30,\"class\":\"red\",\"probability\":1.0");
+    assertThat(run.out().lines()).filteredOn(row -> row.contains("\"lawn\"")).hasSize(30);
+    assertThat(directory.resolve("crops").toFile().list())
+        .containsOnly("red", "blue", "background");
+    try (Ffmpeg video = new Ffmpeg(VideoSource.of(seen.toString(), "Linux"), Optional.empty())) {
+      assertThat(next(video).frame().rgb()[3 * (160 * 26 + 10)] & 0xff)
+          .as("the yellow name on green")
+          .isGreaterThan(100);
+      IntStream.range(0, 28)
+          .forEach(_ -> assertThatCode(() -> next(video)).doesNotThrowAnyException());
+      assertThat(next(video).millis()).isEqualTo(2900);
+    }
+  }
+
+  @Test
+  void cropsNeedNoModel() throws Exception {
+    CommandRun run =
+        CommandRun.of("predict", "--video=" + squares(), "--crops=" + directory.resolve("crops"));
+
+    assertThat(run.out()).contains("track 2 appears  at ");
+    assertThat(directory.resolve("crops").toFile().list()).containsOnly("unsorted", "background");
+  }
+
+  @Test
+  void theClassBackgroundMakesAModelFollowObjects() throws Exception {
+    Path video = squares();
+    DataSpec crops = DataSpec.ofClasses(List.of("red", "background", "blue"));
+
+    // The corner of each crop shows the green around its object.
+    assertThat(run(crops, video).err())
+        .contains("Objects: 0.", "2 tracks that the model took for background");
+    assertThat(run(crops, video, "--no-objects").err()).contains("each frame: 44 % is cut off");
+  }
+
+  @Test
+  void wrongRegionsAndEndingsGetOneSentence() throws Exception {
+    Path video = clip();
+    CommandRun outside = run(COLOURS, video, "--region=gate=0,0,9,8");
+    CommandRun ending = run(COLOURS, video, "--annotate=" + directory.resolve("seen.nothing"));
+
+    assertThat(outside.err())
+        .contains("--region gate: The region 0,0,9,8 is not inside the frame of 8 x 8");
+    assertThat(ending.err()).contains("--annotate: ffmpeg cannot write");
+    assertThat(List.of(outside.exitCode(), ending.exitCode())).doesNotContain(0);
+    assertThat(directory.toFile().list()).noneMatch(name -> name.contains("seen"));
+  }
+
+  @Test
+  void aNumberIsShownOncePerSecond() throws Exception {
+    predict(DataSpec.ofClasses(List.of()).predicting(new Target(1, 2, "kg")), clip());
+
+    assertThat(changes.toString().lines())
+        .startsWith("0:00:00.000  41", "0:00:01.000  33", "0:00:02.000  1");
+  }
+
+  /** The video lies on its side, as those of phones do, and its pixels are not square. */
+  @ParameterizedTest
+  @CsvSource({"CROP, 3", "CROP, 1", "PAD, 3", "STRETCH, 3"})
+  void aFrameGivesTheInputOfItsPhoto(ImageFit fit, int channels) throws Exception {
+    Path photo = ffmpeg("-f lavfi -i testsrc=s=640x360 -frames:v 1", "photo.png");
+    Path clip = ffmpeg("-i photo.png -vf scale=480:360,transpose=cclock -c:v png", "clip.mov");
+    byte[] bytes = Files.readAllBytes(clip);
+    int matrix = new String(bytes, StandardCharsets.ISO_8859_1).lastIndexOf("tkhd") + 44;
+    ByteBuffer.wrap(bytes)
+        .position(matrix)
+        .asIntBuffer()
+        .put(new int[] {0, 1 << 16, 0, -1 << 16, 0});
+    Files.write(clip, bytes);
+    ImageInput input =
+        new ImageInput(new Shape(channels, 48, 64), fit, PixelScaling.none(channels));
+
+    try (Ffmpeg video = new Ffmpeg(VideoSource.of(clip.toString(), "Linux"), Optional.of(input))) {
+      Frame frame = next(video).frame();
+      float[] actual = input.read(frame, frame.box(), false);
+      float[] expected = input.read("photo", Files.readAllBytes(photo));
+      assertThat(
+              IntStream.range(0, actual.length)
+                  .mapToDouble(i -> Math.abs(actual[i] - expected[i]))
+                  .average()
+                  .orElseThrow())
+          .isLessThan(1.0 / 255);
+    }
+  }
+
+  private static Ffmpeg.Timed next(Ffmpeg video) throws InterruptedException {
+    Optional<Ffmpeg.Timed> frame = Optional.empty();
+    while (frame.isEmpty() && !video.hasEnded()) {
+      frame = video.poll();
+    }
+    return frame.orElseThrow(() -> new AssertionError(video.complaint()));
+  }
+
+  @Test
+  void aSlowReaderGetsTheNewestFrameOfALiveSource() throws Exception {
+    VideoSource source =
+        new VideoSource("camera", true, List.of("-f", "lavfi"), "testsrc=s=8x8:r=100:d=20");
+    Set<ProcessHandle> others = ProcessHandle.current().children().collect(Collectors.toSet());
+    try (Ffmpeg video = new Ffmpeg(source, Optional.empty())) {
+      Await.until(
+          "ffmpeg ends",
+          () -> ProcessHandle.current().children().allMatch(others::contains),
+          () -> "");
+
+      assertThat(next(video).number())
+          .as("of 2,000, with at most a pipe's worth unread")
+          .isGreaterThan(1500);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void aStreamThatBreaksOrFallsSilentIsOpenedAgain() throws Exception {
+    try (RtspCamera camera = new RtspCamera()) {
+      FutureTask<Void> running = new FutureTask<>(() -> predict(COLOURS, camera.address()));
+      Thread.ofPlatform().daemon().start(running);
+      camera.accept();
+      camera.send(200, 0);
+      camera.hangUp();
+      camera.accept();
+      camera.hangUp();
+      camera.accept();
+      camera.send(200, 1);
+      camera.accept();
+      camera.send(200, 2);
+      Await.until("blue", () -> changes.toString().contains("blue"), err::toString);
+      stop();
+      running.get();
+    }
+
+    assertThat(changes.toString().lines().map(line -> line.replaceFirst("^2\\S+  ", "")))
+        .containsExactly("red  1.00", "(no signal)", "green  1.00", "(no signal)", "blue  1.00");
+    assertThat(err.toString())
+        .contains("Lost the stream (silent for 5 s).")
+        .doesNotContain("secret");
+    assertThat(
+            rows.toString().lines().skip(1).map(row -> Long.valueOf(row.replaceFirst(",.*", ""))))
+        .isSorted()
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
+  void badSourcesGetOneSentenceWithoutAPassword() throws Exception {
+    RtspCamera gone = new RtspCamera();
+    gone.close();
+    assertThatThrownBy(() -> predict(COLOURS, gone.address()))
+        .hasMessage("--video: No frame can be read from the stream (ffmpeg: Connection refused).");
+    assertThatThrownBy(() -> predict(COLOURS, "admin:secret@camera/live"))
+        .hasMessageStartingWith("--video: admin:***@camera/live is not a video file");
+    Path text = Files.writeString(directory.resolve("a.mp4"), "hello");
+    assertThatThrownBy(() -> predict(COLOURS, text))
+        .hasMessageStartingWith(
+            "--video: No frame can be read from %s (ffmpeg: Invalid data", text);
+  }
+
+  @Test
+  void aFileThatIsCutOffGetsAWarning() throws Exception {
+    Path clip = clip();
+    predict(
+        COLOURS,
+        Files.write(clip, Arrays.copyOf(Files.readAllBytes(clip), (int) Files.size(clip) / 2)));
+
+    assertThat(err.toString()).startsWith("Warning: Frames of " + clip + " may be missing");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "Linux, camera:1, v4l2, /dev/video1",
+    "Linux, /dev/video2, v4l2, /dev/video2",
+    "Mac OS X, camera:0, avfoundation, 0:none",
+    "Windows 11, camera:USB Camera, dshow, video=USB Camera"
+  })
+  void eachSystemSpellsCamerasInItsWay(String system, String given, String format, String input) {
+    VideoSource source = VideoSource.of(given, system);
+
+    assertThat(source.options()).startsWith("-f", format);
+    assertThat(source.input()).isEqualTo(input);
+    assertThat(source.isLive()).isTrue();
+  }
+
+  private JavaProcess command(String source) throws IOException {
+    Path file = directory.resolve("model.onnx");
+    OnnxFile.write(model(COLOURS), "test", file);
+    return new JavaProcess("predict", Coppice.class, directory)
+        .arguments(List.of("predict", "--model", file.toString(), "--json", "--video", source));
+  }
+
+  @Test
+  @Tag("slow")
+  void aSignalEndsTheCommandAndItsFfmpeg() throws Exception {
+    try (RtspCamera camera = new RtspCamera();
+        JavaProcess predict = command(camera.address()).start()) {
+      camera.accept();
+      camera.send(200, 1);
+      predict.awaitLine("\"predicted\":\"green\"");
+      List<ProcessHandle> children =
+          ProcessHandle.of(predict.pid()).orElseThrow().children().toList();
+      predict.terminate();
+
+      assertThat(predict.output()).contains("of them skipped.").doesNotContain("Lost", "secret");
+      assertThat(children).isNotEmpty().noneMatch(ProcessHandle::isAlive);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void aMissingFfmpegGetsOneSentence() throws Exception {
+    try (JavaProcess predict =
+        command("camera:0").environment(Map.of("PATH", directory.toString())).start()) {
+      assertThat(predict.awaitExit()).isEqualTo(1);
+      assertThat(predict.output()).contains("--video needs ffmpeg").doesNotContain("Exception");
+    }
+  }
+}

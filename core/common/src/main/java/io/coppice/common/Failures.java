@@ -1,0 +1,27 @@
+package io.coppice.common;
+
+import java.util.Optional;
+import java.util.function.Function;
+
+/** Throws faults, and finds the causes of exceptions. */
+public final class Failures {
+
+  private Failures() {}
+
+  public static <T> void throwIf(Optional<T> fault, Function<T, RuntimeException> exception) {
+    if (fault.isPresent()) {
+      throw exception.apply(fault.get());
+    }
+  }
+
+  /** What the innermost cause says. */
+  public static String rootMessage(Throwable failure) {
+    Throwable root = root(failure);
+    return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
+  }
+
+  /** The innermost cause, or the failure itself if it has none. */
+  public static Throwable root(Throwable failure) {
+    return failure.getCause() == null ? failure : root(failure.getCause());
+  }
+}

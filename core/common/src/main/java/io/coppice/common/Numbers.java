@@ -1,0 +1,31 @@
+package io.coppice.common;
+
+import java.util.Arrays;
+import java.util.function.IntToDoubleFunction;
+
+/** What the JDK lacks for numbers. */
+public final class Numbers {
+
+  private Numbers() {}
+
+  /** An array with the value for each index in turn, rounded to float32. */
+  public static float[] floats(int count, IntToDoubleFunction values) {
+    float[] floats = new float[count];
+    for (int i = 0; i < count; i++) {
+      floats[i] = (float) values.applyAsDouble(i);
+    }
+    return floats;
+  }
+
+  /** A number of things, such as 1 box or 1,501 updates. */
+  public static String count(long number, String noun) {
+    String plural = noun.endsWith("x") || noun.endsWith("ss") ? "es" : "s";
+    return Preconditions.format("%,d %s%s", number, noun, number == 1 ? "" : plural);
+  }
+
+  /** The middle value, or the mean of the two middle ones. */
+  public static double median(double[] values) {
+    double[] sorted = Arrays.stream(values).sorted().toArray();
+    return (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]) / 2;
+  }
+}

@@ -1,0 +1,17 @@
+package io.coppice.common;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class PlainTextTest {
+
+  @Test
+  void escapesControlCharacters() {
+    String text = "a\r\nb\t\u0007\u009b2J\u202e\u2028é漢😀\ud800";
+    assertThat(PlainText.line(text))
+        .isEqualTo("a\\u000d\\u000ab\\u0009\\u0007\\u009b2J\\u202e\\u2028é漢😀\\ud800");
+    assertThat(PlainText.lines(text))
+        .isEqualTo("a\\u000d\nb\t\\u0007\\u009b2J\\u202e\\u2028é漢😀\\ud800");
+  }
+}

@@ -1,0 +1,243 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.People;
+import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.Timeline;
+import io.coppice.learning.data.image.Images;
+import io.coppice.common.random.SplitMix64;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.IntToLongFunction;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** Samples that belong together because a column gives them the same name. */
+public final class NamedPeople extends People {
+
+  /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
+  private static final int BLOCKS = 50;
+
+  /** Correlation of a column with itself, one row later, from which it changes slowly. */
+  private static final double SLOW = 0.8;
+
+  private static final Pattern IN_PATH =
+      Pattern.compile(
+          "(?i)(?<![a-z0-9])(patient|person|subject|sub|user|case|machine|p)[-_ ]?\\d+");
+
+  private final Optional<Table> table;
+  private final int[] rows;
+
+  /** Columns that name people or things, best first. */
+  private final List<Column> names;
+
+  private final Optional<Column> person;
+
+  /** Whether names keep most samples together. Known once there are groups. */
+  private boolean areMostlyNamed;
+
+  /**
+   * @param rows the last row of each sample in its table
+   * @param content a hash of each sample's values
+   * @param names best first
+   */
+  NamedPeople(int[] rows, IntToLongFunction content, Optional<Table> table, List<Column> names) {
+    super(rows.length, content);
+    this.table = table;
+    this.rows = rows;
+
+    this.names = names;
+    this.person = among(names);
+  }
+
+  /** For images whose paths may name people. */
+  public static People ofImages(
+      List<Images.Sample> samples, int[] rows, IntToLongFunction content) {
+    // A class that is a person must not stay together.
+    boolean arePeople = inPaths(samples.stream().map(Images.Sample::className)).missing() == 0;
+    Column names = inPaths(samples.stream().map(sample -> sample.file().name()));
+    return new NamedPeople(rows, content, Optional.empty(), arePeople ? List.of() : List.of(names));
+  }
+
+  /** The best of some columns with names, if any names people. */
+  static Optional<Column> among(List<Column> names) {
+    // The only person with an email address must not make all others nameless.
+    Comparator<Column> sparseLast =
+        Comparator.comparing(
+            column ->
+                column.role() != Role.TOGETHER
+                    && column.missing() > LEAST_GROUPS * column.different());
+    // Nor must five school subjects take the place of many students.
+    boolean areMany =
+        names.stream()
+            .anyMatch(column -> column.role() == Role.PEOPLE && column.different() >= Role.MANY);
+    return names.stream()
+        .filter(NamedPeople::namesPeople)
+        .filter(
+            column ->
+                !areMany || column.role() == Role.TOGETHER || column.different() >= LEAST_GROUPS)
+        .sorted(sparseLast)
+        .findFirst();
+  }
+
+  /** A column with the names in paths such as {@code patient7/1.png}, one for each row. */
+  static Column inPaths(Stream<String> paths) {
+    Column column = new Column("person in the file's path", true);
+    column.setRole(Role.THINGS);
+    paths
+        .map(IN_PATH::matcher)
+        .forEach(name -> column.add(name.find() ? name.group() : "", Float.NaN));
+    return column;
+  }
+
+  /**
+   * Three patients are three people, but three sites are not. Copies often get new ids. The largest
+   * group does not count, or one person with many rows would turn all rows into people.
+   */
+  private static boolean namesPeople(Column column) {
+    if (column.role() != Role.THINGS) {
+      return true;
+    }
+    List<Integer> sizes =
+        column.counts().values().stream().sorted(Comparator.reverseOrder()).toList();
+    if (Role.namesPlaces(column) || sizes.size() < LEAST_GROUPS || sizes.getFirst() == 1) {
+      return false;
+    }
+    int second = sizes.get(1);
+    return sizes.size() >= Role.MANY
+        || second <= (column.size() - sizes.getFirst() + second) / LEAST_GROUPS;
+  }
+
+  @Override
+  public long person(int sample) {
+    return hasName(sample) ? name(person.get(), sample) : super.person(sample);
+  }
+
+  /** Capital letters and zeros in front make no other person. A missing value names nobody. */
+  private long name(Column column, int sample) {
+    String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
+    return isMissing(name) ? content(sample) : SplitMix64.seed(name.replaceFirst("^0+", ""));
+  }
+
+  private static boolean isMissing(String name) {
+    return name.isEmpty() || MissingValues.isNoNumber(name.toLowerCase(Locale.ROOT));
+  }
+
+  @Override
+  protected boolean isNamed(int sample) {
+    return hasName(sample) || super.isNamed(sample);
+  }
+
+  private boolean hasName(int sample) {
+    return person.isPresent() && !isMissing(person.get().text(rows[sample]));
+  }
+
+  @Override
+  public Optional<String> column() {
+    return person.map(Column::name);
+  }
+
+  @Override
+  public Optional<String> identifier() {
+    return column()
+        .filter(name -> table.flatMap(own -> own.options().identifier()).equals(Optional.of(name)));
+  }
+
+  @Override
+  protected void checkWindows() {
+    int window = table.map(own -> own.options().window()).orElse(1);
+    if (table.isPresent() && table.get().options().stride() != window) {
+      throw new DataFormatException(
+          "With privacy.epsilon, windows must not overlap or skip rows; remove 'stride' from data.yaml.");
+    }
+    person.ifPresent(
+        column -> {
+          for (int last : rows) {
+            if (IntStream.range(last + 1 - window, last)
+                .anyMatch(row -> column.word(row) != column.word(last))) {
+              throw new DataFormatException(
+                  "With privacy.epsilon, a window must have one %s; write a file for each.",
+                  column.name());
+            }
+          }
+        });
+  }
+
+  @Override
+  protected void joinRelated() {
+    boolean areNamed = false;
+    for (Column column : names) {
+      boolean repeats = column.different() > 1 && column.different() < column.filled();
+      if (repeats && Role.namesPlaces(column)) {
+        notes.addItem(
+            "Training and test data share the places in %s. If such a column identifies people, add"
+                + " 'together: COLUMN' to data.yaml.",
+            column.name());
+      } else if (repeats) {
+        areNamed |= join("Samples with the same " + column.name(), sample -> name(column, sample));
+        notes.addIf(column.missing() > 0, "%,d rows have no %s.", column.missing(), column.name());
+      }
+    }
+    areMostlyNamed = 2 * Arrays.stream(groups()).distinct().count() <= rows.length;
+    notes.addIf(
+        areNamed && table.isPresent(),
+        "To group the samples by another column, add 'together: COLUMN' to data.yaml.");
+    // Names that change in every other window do not keep the neighbours together.
+    int[] groups = groups();
+    long changes = IntStream.range(1, rows.length).filter(i -> groups[i] != groups[i - 1]).count();
+    if (2 * changes > rows.length && table.isPresent() && table.get().options().window() > 1) {
+      join("Neighbouring windows", sample -> sample / Math.ceilDiv(rows.length, BLOCKS));
+    }
+  }
+
+  @Override
+  protected String cell(int sample, String name) {
+    return table.isEmpty() ? super.cell(sample, name) : table.get().cell(rows[sample], name);
+  }
+
+  @Override
+  protected Optional<Names> names(String title) {
+    return table
+        .flatMap(own -> own.any(title))
+        .or(() -> names.stream().findFirst())
+        .map(column -> new Names(column.name(), sample -> name(column, sample)));
+  }
+
+  @Override
+  public Optional<Timeline> timeline() {
+    groups();
+    return table.filter(_ -> !areMostlyNamed).flatMap(Table::time).map(time -> time.of(rows));
+  }
+
+  @Override
+  public boolean areNeighboursAlike() {
+    groups();
+    List<Column> measured =
+        table.stream()
+            .filter(own -> !areMostlyNamed && own.options().window() == 1)
+            .flatMap(own -> own.columns().stream())
+            .filter(
+                column ->
+                    column.role() == Role.VALUES
+                        && column.isNumber()
+                        && column.different() > RareValueSuppression.LEAST_COUNTED)
+            .toList();
+    long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
+    return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
+  }
+
+  /** Von Neumann's ratio of successive differences to the variance. */
+  private static boolean changesSlowly(double[] numbers) {
+    double steps =
+        IntStream.range(1, numbers.length)
+            .mapToDouble(i -> Math.pow(numbers[i] - numbers[i - 1], 2))
+            .average()
+            .orElse(0);
+    return steps < 2 * (1 - SLOW) * Math.pow(Moments.of(numbers).deviation(), 2);
+  }
+}

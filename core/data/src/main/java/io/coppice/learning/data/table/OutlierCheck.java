@@ -1,0 +1,200 @@
+package io.coppice.learning.data.table;
+
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.learning.data.Bounds;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.RareValueSuppression;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * Finds outliers and columns with two units. Its notes name lines but no cells, because others may
+ * read an agent's log.
+ */
+final class OutlierCheck {
+
+  /** Fewer values are outliers, not a second unit. */
+  private static final int LEAST = 5;
+
+  /** Pounds are 2.2 times kilograms. Like the next one, this is the logarithm of a factor. */
+  private static final double JUMP = Math.log(2);
+
+  /** Measurements in one unit rarely leave so wide a range empty. */
+  private static final double WIDE = Math.log(5);
+
+  /** The values on both sides of a jump are this many deviations apart. */
+  private static final double APART = 2;
+
+  private static final int MOST_LINES = 2;
+
+  private final Table table;
+  private final Column column;
+  private final Optional<Column> classes;
+
+  /** Those with a number other than 0, and the logarithms of their sizes. */
+  private final int[] rows;
+
+  private final double[] logs;
+
+  private OutlierCheck(Table table, Column column, Optional<Column> classes) {
+    this.table = table;
+    this.column = column;
+    this.classes = classes;
+    this.rows =
+        IntStream.range(0, table.rows()).filter(row -> Math.abs(column.number(row)) > 0).toArray();
+    this.logs =
+        Arrays.stream(rows).mapToDouble(row -> Math.log(Math.abs(column.number(row)))).toArray();
+  }
+
+  /** Adds what it finds to the table's notes. */
+  static void note(Table table, ClassColumn label) {
+    Optional<Column> classes =
+        label.column().filter(column -> column.different() <= RareValueSuppression.LEAST_COUNTED);
+    Notes notes = table.notes();
+    for (Column column : table.columns()) {
+      if (column.role() == Role.VALUES
+          && column.isNumber()
+          && !DateParts.isOne(column)
+          && column.different() > LEAST
+          && column.filled() >= RareValueSuppression.LEAST_COUNTED) {
+        OutlierCheck values = new OutlierCheck(table, column, classes);
+        values
+            .twoUnits()
+            .ifPresentOrElse(
+                where ->
+                    notes.warnItem(
+                        "These columns seem to mix two units; if so, convert them: %s.", where),
+                () ->
+                    values
+                        .outliers()
+                        .ifPresent(
+                            where ->
+                                notes.warnItem(
+                                    "Check these outliers for typing errors: %s.", where)));
+      }
+    }
+  }
+
+  private Optional<String> outliers() {
+    long[] persons = LongStream.range(0, table.rows()).toArray();
+    Bounds usual = Bounds.of(column::number, persons).map(Bounds::widened).orElse(Bounds.NONE);
+    Set<Float> codes = column.missingValueCodes();
+    int[] far =
+        IntStream.range(0, table.rows())
+            .filter(row -> column.number(row) < usual.low() || column.number(row) > usual.high())
+            .filter(row -> !codes.contains(column.number(row))) // these get their own warning
+            .toArray();
+    return far.length == 0
+        ? Optional.empty()
+        : Optional.of(column.name() + " (" + lines(far) + ")");
+  }
+
+  private String lines(int[] some) {
+    return Arrays.stream(some)
+            .limit(MOST_LINES)
+            .mapToObj(table::line)
+            .collect(Collectors.joining(", "))
+        + (some.length <= MOST_LINES ? "" : ", ...");
+  }
+
+  private Optional<String> twoUnits() {
+    return rows.length < RareValueSuppression.LEAST_COUNTED
+        ? Optional.empty()
+        : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
+  }
+
+  /** A change point by least squares. A trend has one, too, but makes no jump there. */
+  private Optional<String> jump() {
+    int size = logs.length;
+    double mean = mean(0, size);
+    double sum = 0;
+    double explained = 0;
+    int best = 0;
+    for (int i = 1; i < size; i++) {
+      sum += logs[i - 1] - mean;
+      double gain = sum * sum / i / (size - i);
+      if (gain > explained) {
+        explained = gain;
+        best = i;
+      }
+    }
+    int at = best;
+    if (at < 2 * LEAST || at > size - 2 * LEAST) {
+      return Optional.empty();
+    }
+    double step = mean(at, size) - mean(0, at);
+    double nearby = mean(at, at + LEAST) - mean(at - LEAST, at);
+    double rest = Arrays.stream(logs).map(x -> (x - mean) * (x - mean)).sum() / size - explained;
+    boolean jumps =
+        Math.abs(step) >= JUMP
+            && step * step >= APART * APART * rest
+            && nearby / step > 0.5
+            && (logs[at] - logs[at - 1]) / step > 0.25;
+    return jumps && mayBeUnits(i -> i >= at)
+        ? Optional.of(format("from %s on, its values are %s", table.line(rows[at]), times(step)))
+        : Optional.empty();
+  }
+
+  /** The rows of two laboratories may be mixed. */
+  private Optional<String> twoRanges() {
+    double[] sorted = Arrays.stream(logs).sorted().toArray();
+    for (int at = LEAST; at <= sorted.length - LEAST; at++) {
+      if (sorted[at] - sorted[at - 1] < WIDE) {
+        continue;
+      }
+      double limit = sorted[at];
+      boolean areFewHigh = 2 * at >= sorted.length;
+      IntPredicate isOdd = i -> (logs[i] >= limit) == areFewHigh;
+      if (mayBeUnits(isOdd)) {
+        int[] odd = IntStream.range(0, rows.length).filter(isOdd).map(i -> rows[i]).toArray();
+        double step = sorted[(at + sorted.length) / 2] - sorted[at / 2];
+        return Optional.of(
+            format(
+                "%,d values are %s: %s", odd.length, times(areFewHigh ? step : -step), lines(odd)));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Not if one side is a code such as 999, or if the sides are just different classes. */
+  private boolean mayBeUnits(IntPredicate isOdd) {
+    int[] odd = IntStream.range(0, rows.length).filter(isOdd).map(i -> rows[i]).toArray();
+    int[] usual =
+        IntStream.range(0, rows.length).filter(isOdd.negate()).map(i -> rows[i]).toArray();
+    return Stream.of(odd, usual)
+            .allMatch(
+                side ->
+                    Arrays.stream(column.numbers(side)).distinct().limit(LEAST).count() == LEAST)
+        && classes.map(label -> overlap(label, odd, usual) > 0.2).orElse(true);
+  }
+
+  /** 1 if both sides have the same shares of classes, 0 if they have no class in common. */
+  private static double overlap(Column label, int[] one, int[] other) {
+    return IntStream.range(0, label.dictionary().size())
+        .mapToDouble(word -> Math.min(share(label, word, one), share(label, word, other)))
+        .sum();
+  }
+
+  private static double share(Column label, int word, int[] rows) {
+    return (double) Arrays.stream(rows).filter(row -> label.word(row) == word).count()
+        / rows.length;
+  }
+
+  private double mean(int from, int to) {
+    return Arrays.stream(logs, from, to).average().orElseThrow();
+  }
+
+  private static String times(double step) {
+    return format(
+        "about %s times %s",
+        Notation.plain(Math.exp(Math.abs(step)), 2), step > 0 ? "larger" : "smaller");
+  }
+}

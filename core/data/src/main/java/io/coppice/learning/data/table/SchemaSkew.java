@@ -1,0 +1,165 @@
+package io.coppice.learning.data.table;
+
+import static io.coppice.common.Preconditions.format;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.Vocabulary;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.LongStream;
+
+/** Compares a partner's table with the columns of a run, to find other units and other words. */
+public final class SchemaSkew {
+
+  /** Another unit, or a misread decimal mark, changes numbers at least by this factor. */
+  private static final double OTHER_UNIT = 9;
+
+  /** Partners differ, but their means are rarely this many deviations apart. */
+  private static final double FAR = 6;
+
+  private static final double FEW_UNKNOWN = 0.01;
+  private static final double MANY_UNKNOWN = 0.05;
+
+  /** Data have left the knots if this share of them is outside by this share of the range. */
+  private static final double BEYOND = 0.1;
+
+  private static final String UNKNOWN =
+      Notes.WARNING + "Many values are categories that the run does not know: ";
+
+  private SchemaSkew() {}
+
+  /** Whether a note repeats, without the details, what {@link #unknownWords} says. */
+  public static boolean isSummary(String note) {
+    return note.startsWith(UNKNOWN);
+  }
+
+  /**
+   * The words of a table that a run does not know, most frequent first. These sentences are for the
+   * owner's screen, not for a log.
+   *
+   * @param data as they were read
+   */
+  public static List<String> unknownWords(Dataset data, DataSpec run) {
+    Notes notes = new Notes();
+    for (Feature feature : run.columns()) {
+      Optional<Column> column =
+          TableSamples.of(data)
+              .flatMap(rows -> rows.table().find(feature.name()))
+              .filter(own -> own.role() == Role.VALUES);
+      if (column.isPresent()
+          && feature instanceof Feature.Category(String name, List<String> values)) {
+        Vocabulary known = new Vocabulary(values);
+        int unknown = column.get().count(Predicate.not(known::contains));
+        if (unknown > 0 && unknown < FEW_UNKNOWN * column.get().size()) {
+          notes.addItem(
+              "Rare categories that the run does not know are treated as 'other': %s.",
+              format("%s (%,d of the rows)", name, unknown));
+          continue;
+        }
+        List<String> words =
+            column.get().counts().entrySet().stream()
+                .filter(word -> !known.contains(word.getKey()))
+                .sorted(Map.Entry.<String, Integer>comparingByValue().reversed())
+                .map(word -> format("%.40s (%,d)", word.getKey(), word.getValue()))
+                .toList();
+        notes.addIf(
+            !words.isEmpty(),
+            "%sThe run does not know these categories of %s, so they are treated as 'other': %s.%s",
+            hasManyUnknown(column.get(), known) ? Notes.WARNING : "",
+            name,
+            DataSpec.listed(words),
+            MappingAdvice.forWords(
+                TableSamples.of(data).orElseThrow().table(), column.get(), values));
+      }
+    }
+    return notes.list();
+  }
+
+  static List<String> of(Table table, List<Feature> columns) {
+    Notes doubts = new Notes();
+    for (Feature feature : columns) {
+      Column column = table.column(feature.name());
+      if (column.role() == Role.PEOPLE) {
+        doubts.warnItem("The run learns from columns that identify people: %s.", column.name());
+      }
+      switch (feature) {
+        case Feature.Number number -> compare(number, column.numbers(table.allRows()), doubts);
+        case Feature.Category category -> compare(category, column, doubts);
+      }
+    }
+    return doubts.list();
+  }
+
+  private static void compare(Feature.Number run, double[] numbers, Notes doubts) {
+    if (numbers.length == 0) {
+      doubts.warnItem(
+          "These columns have no numbers here, so the run's mean is used in every row: %s.",
+          run.name());
+      return;
+    }
+    // The run's figures leave out wild values, too.
+    double[] usual =
+        numbers.length < RareValueSuppression.LEAST_COUNTED
+            ? numbers
+            : Moments.withoutWild(numbers, LongStream.range(0, numbers.length).toArray());
+    double mean = Arrays.stream(usual).average().orElseThrow();
+    double square = Arrays.stream(usual).map(x -> x * x).average().orElseThrow();
+    double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
+    boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
+    if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {
+      doubts.warnItem(
+          "These means are far from the run's, so check for another unit or decimal mark: %s.",
+          format(
+              "%s (%s here, %s in the run)",
+              run.name(), Notation.plain(mean, 3), Notation.plain(run.mean(), 3)));
+    } else {
+      run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, doubts));
+    }
+  }
+
+  /** Ramps do not extrapolate, and a series keeps its knots. */
+  private static void compare(String name, List<Double> knots, double[] numbers, Notes doubts) {
+    double margin = BEYOND * (knots.getLast() - knots.getFirst());
+    long beyond =
+        Arrays.stream(numbers)
+            .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
+            .count();
+    if (beyond > BEYOND * numbers.length) {
+      doubts.warnItem(
+          "Many values are well outside the model's range, and are clipped to it: %s. Only a new"
+              + " model, trained without --from, gets a new range.",
+          format(
+              "%s (%,d of %,d outside %s to %s)",
+              name,
+              beyond,
+              numbers.length,
+              Notation.plain(knots.getFirst()),
+              Notation.plain(knots.getLast())));
+    }
+  }
+
+  private static boolean hasManyUnknown(Column column, Vocabulary known) {
+    return column.count(Predicate.not(known::contains)) > MANY_UNKNOWN * column.size();
+  }
+
+  /** Others may read an agent's log, so this shows none of its words. */
+  private static void compare(Feature.Category run, Column column, Notes doubts) {
+    int unknown = column.count(Predicate.not(new Vocabulary(run.values())::contains));
+    if (hasManyUnknown(column, new Vocabulary(run.values()))) {
+      doubts.addItem(
+          UNKNOWN + "%s.",
+          format(
+              "%s (%,d of %,d; it knows %s)",
+              run.name(), unknown, column.size(), DataSpec.listed(run.values())));
+    }
+  }
+}

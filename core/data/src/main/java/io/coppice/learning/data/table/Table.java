@@ -1,0 +1,503 @@
+package io.coppice.learning.data.table;
+
+import io.coppice.common.Numbers;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.image.ImageFile;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Rows from files with the same columns. All cells are kept: the run says which ones it needs. Each
+ * row may have an image.
+ */
+/*
+ *  A table on its way to a network: Datasets finds the files, TableReader fills a Table, TableSamples
+ *  adds the classes, and Dataset.fit asks for TableInputs, the numbers that a run wants. TableReview
+ *  suggests what a run should do with each column. Role tells names from features, and People
+ *  keeps the rows of one name together.
+ */
+public final class Table {
+
+  /**
+   * A file.
+   *
+   * @param place start of a message about a row, which its number follows
+   * @param start its first row in the table
+   */
+  private record Part(Path file, String place, int start) {}
+
+  private final TableOptions options;
+  private final MissingValues missingValues;
+  private final boolean mayNameImages;
+  private final Map<String, Column> columns = new LinkedHashMap<>();
+  private final List<Part> parts = new ArrayList<>();
+  private final Notes notes = new Notes();
+
+  /** By their title in the file. Also those that are ignored or nameless: they may name people. */
+  private final Map<String, Column> all = new LinkedHashMap<>();
+
+  /** The number of each row in its file. */
+  private long[] lines = new long[1024];
+
+  private int rows;
+
+  /** The columns of the current file, by position. */
+  private final List<Column> targets = new ArrayList<>();
+
+  /** Rows of the files that are no rows of this table, by position from 0. */
+  private final BitSet leftOut = new BitSet();
+
+  /** Rows of the files up to now. */
+  private int position;
+
+  /** Of each row; null for one that was not found. Empty for a table without images. */
+  private final List<ImageFile> images = new ArrayList<>();
+
+  /** Columns that the files mark as classes. */
+  private final Set<String> marked = new HashSet<>();
+
+  private final List<String> classLines = new ArrayList<>();
+  private final Set<String> shortLines = new HashSet<>();
+  private Optional<TimeColumn> time = Optional.empty();
+  private boolean isReordered;
+
+  Table(TableOptions options, boolean mayNameImages) {
+    this.mayNameImages = mayNameImages;
+    this.missingValues = MissingValues.with(options.gaps());
+    this.options = options;
+  }
+
+  TableOptions options() {
+    return options;
+  }
+
+  Mapping mapping() {
+    return options.mapping();
+  }
+
+  /** Whether the owner ignores the column with this title. */
+  boolean isHidden(String title) {
+    return options.ignore().stream().anyMatch(title::equalsIgnoreCase);
+  }
+
+  /** What people should know about how the table was read. */
+  Notes notes() {
+    return notes;
+  }
+
+  /** Places of lines that look like the classes of a table on its side. */
+  List<String> classLines() {
+    return classLines;
+  }
+
+  /** The {@linkplain #line lines} of new rows with fewer cells than the header. */
+  Set<String> shortLines() {
+    return shortLines;
+  }
+
+  List<ImageFile> images() {
+    return images;
+  }
+
+  /** The column that the files mark as the only one with classes. */
+  Optional<String> marked() {
+    return marked.size() == 1 ? marked.stream().findFirst() : Optional.empty();
+  }
+
+  void mark(String column) {
+    marked.add(column);
+  }
+
+  /** The first file, for messages. */
+  public Path file() {
+    return parts.getFirst().file();
+  }
+
+  Path file(int row) {
+    return part(row).file();
+  }
+
+  /** All columns with a name that the options do not ignore, and that names no images. */
+  List<Column> columns() {
+    return List.copyOf(columns.values());
+  }
+
+  /** Also those that are ignored or have no name, if all files have them. */
+  List<Column> allColumns() {
+    return all.values().stream().filter(column -> column.size() == rows).toList();
+  }
+
+  Optional<Column> find(String title) {
+    String name = Notation.composed(title);
+    Stream<String> alike = columns.keySet().stream().filter(name::equalsIgnoreCase);
+    return Optional.ofNullable(columns.get(name)).or(() -> alike.findFirst().map(columns::get));
+  }
+
+  /**
+   * Finds a column.
+   *
+   * @throws DataFormatException if there is none
+   */
+  Column column(String name) {
+    if (find(name).isEmpty()) {
+      throw new DataFormatException("%s has no column %s; it has %s.", file(), name, listed());
+    }
+    return find(name).get();
+  }
+
+  /** The word that a column has in the sample that ends with this row. */
+  String cell(int last, String name) {
+    Column column = column(name);
+    if (!column.hasWords()) {
+      throw new DataFormatException("%s: %s has too many different values.", file(), name);
+    }
+    int start = last + 1 - options.window();
+    if (IntStream.range(start, last).anyMatch(row -> column.word(row) != column.word(last))) {
+      throw new DataFormatException(
+          "%sThe next %d rows are one sample, but differ in %s; write a file for each value.",
+          place(start), options.window(), name);
+    }
+    return column.text(last);
+  }
+
+  /** Names of columns for a message. */
+  String listed() {
+    return DataSpec.listed(List.copyOf(columns.keySet()));
+  }
+
+  int rows() {
+    return rows;
+  }
+
+  int[] allRows() {
+    return IntStream.range(0, rows).toArray();
+  }
+
+  /** Rows of the files that are no rows of this table, by position from 0. */
+  BitSet leftOut() {
+    return leftOut;
+  }
+
+  /** Where a row comes from, as the start of a message. */
+  String place(int row) {
+    return part(row).place() + lines[row] + ": ";
+  }
+
+  /** The file of a row and its line there, such as {@code a.csv:17}. */
+  String line(int row) {
+    return file(row).getFileName() + ":" + lines[row];
+  }
+
+  private Part part(int row) {
+    return parts.reversed().stream().filter(p -> row >= p.start()).findFirst().orElseThrow();
+  }
+
+  /** When each row was recorded, if a column tells it. */
+  Optional<TimeColumn> time() {
+    return time;
+  }
+
+  /** Whether the rows have another order than in the files. */
+  boolean isReordered() {
+    return isReordered;
+  }
+
+  /** Ignored columns count, too: people ignore times because they are no features. */
+  private void findTime() {
+    Optional<Column> label = ClassColumn.byTitle(this, Optional.empty());
+    time =
+        TimeColumn.among(
+            allColumns().stream()
+                .filter(column -> column != label.orElse(null))
+                .filter(column -> !column.isNumber() || !options.keep().contains(column.title()))
+                .filter(
+                    column ->
+                        options.window() > 1
+                            || DateParts.isOne(column)
+                            || !Role.isSurvivalTime(column, columns()))
+                .toList(),
+            notes);
+    time.ifPresent(
+        own ->
+            notes.warnIf(
+                own.missing() > 0,
+                "%,d of %,d rows have no readable %s, so they get the time of the row above.",
+                own.missing(),
+                rows,
+                own.column().name()));
+  }
+
+  /** The name of a file, once for each of its rows. */
+  private Stream<String> fileNames(int part) {
+    String name = parts.get(part).file().getFileName().toString();
+    return Collections.nCopies(end(part) - parts.get(part).start(), name).stream();
+  }
+
+  private int end(int part) {
+    return part + 1 < parts.size() ? parts.get(part + 1).start() : rows;
+  }
+
+  /**
+   * Begins a file.
+   *
+   * @param place start of a message about a row, which its number follows
+   * @param header names of all columns, in the order of the cells; empty for those without a name
+   * @throws DataFormatException if there are other columns than in the first file
+   */
+  void begin(Path file, String place, List<String> header) {
+    List<String> names = new ArrayList<>();
+    targets.clear();
+    for (String title : header) {
+      String name =
+          find(title)
+              .map(Column::name)
+              .filter(own -> !header.contains(own))
+              .orElse(Notation.composed(title));
+      // Pandas writes the index of its rows as a first column without a name.
+      String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
+      targets.add(all.computeIfAbsent(key, this::newColumn));
+      if (!name.isEmpty() && !options.ignore().contains(name)) {
+        names.add(name);
+      }
+    }
+    if (parts.isEmpty()) {
+      names.forEach(name -> columns.put(name, all.get(name)));
+    }
+    Path first = parts.isEmpty() ? file : file();
+    Set<String> found = new HashSet<>(names);
+    if (!parts.isEmpty() && columns.keySet().stream().noneMatch(found::contains)) {
+      throw new DataFormatException(
+          "%s and %s have no column in common; put all columns into one file.", file, first);
+    }
+    columns.keySet().forEach(name -> checkHas(file, found, name, first));
+    names.forEach(name -> checkHas(first, columns.keySet(), name, file));
+    long nameless = header.stream().filter(String::isEmpty).count();
+    if (nameless > 0) {
+      notes.warnItem("Skipped columns without a name: %s.", nameless + " in " + file);
+    }
+    parts.add(new Part(file, place, rows));
+  }
+
+  private Column newColumn(String name) {
+    boolean isChosen = options.together().equals(Optional.of(name));
+    Column column = new Column(name, mayNameImages || isChosen || Role.mayName(name));
+    if (isChosen || options.keep().contains(name)) {
+      column.setRole(isChosen ? Role.TOGETHER : Role.VALUES);
+    }
+    return column;
+  }
+
+  /** A column whose words are known, even if it is ignored. */
+  Optional<Column> any(String name) {
+    return Optional.ofNullable(all.get(name)).filter(c -> c.size() == rows && c.hasWords());
+  }
+
+  /**
+   * The columns that name people or things, best first. Ignored ones count, too.
+   *
+   * @param label keeps nothing together, even if its classes are people
+   */
+  List<Column> names(ClassColumn label) {
+    Stream<String> files =
+        IntStream.range(0, parts.size() > 1 ? parts.size() : 0).boxed().flatMap(this::fileNames);
+    return Stream.concat(all.values().stream(), Stream.of(NamedPeople.inPaths(files)))
+        .filter(column -> column.size() == rows && column.hasWords())
+        .filter(
+            column ->
+                column.role().isName()
+                    || (options.keep().contains(column.title()) && Role.surelyNamesPeople(column)))
+        .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
+        .sorted(
+            Comparator.comparing(
+                    (Column column) -> column.role().isName() ? column.role() : Role.PEOPLE)
+                .thenComparing(column -> column.different() + column.missing()))
+        .toList();
+  }
+
+  private void checkHas(Path file, Set<String> names, String name, Path other) {
+    if (!names.contains(name)) {
+      throw new DataFormatException(
+          "%s has no column %s, but %s has; to leave it out, write 'ignore: [%s]' in %s.",
+          file, name, other, name, options.fileFor(file));
+    }
+  }
+
+  /** Adds a cell that has a type. */
+  void add(int position, Object cell) {
+    switch (cell) {
+      case null -> add(position, "", Float.NaN);
+      case Number number -> add(position, Notation.text(number), number.floatValue());
+      // As Pandas writes it, in case that another partner has a text file.
+      case Boolean flag -> add(position, flag ? "True" : "False", flag ? 1 : 0);
+      default -> {
+        String text = cell.toString().strip();
+        add(position, text, Notation.POINT.number(text));
+      }
+    }
+  }
+
+  /**
+   * Adds a cell of text.
+   *
+   * @param number what the text means; NaN if it is no number
+   */
+  void add(int position, String text, float number) {
+    Column target = targets.get(position);
+    String word = Float.isNaN(number) ? Notation.composed(text) : text;
+    boolean isMissing = missingValues.contain(word, number);
+    target.add(isMissing ? "" : word, isMissing || Float.isInfinite(number) ? Float.NaN : number);
+  }
+
+  /**
+   * Ends a row.
+   *
+   * @param line its number in the file
+   */
+  void endRow(long line) {
+    if (rows == lines.length) {
+      lines = Arrays.copyOf(lines, rows * 2);
+    }
+    lines[rows++] = line;
+    position++;
+  }
+
+  /** Counts a line without data. */
+  void leaveOut() {
+    leftOut.set(position++);
+  }
+
+  /** Takes a column that is no feature out of the table. */
+  void remove(Column column) {
+    columns.remove(column.name());
+    all.remove(column.name());
+  }
+
+  /** Finds the columns by their new names from now on. */
+  void indexColumns() {
+    List<Column> renamed = columns();
+    columns.clear();
+    renamed.forEach(column -> columns.put(column.name(), column));
+  }
+
+  void replace(Column column, Column translated) {
+    columns.put(column.name(), translated);
+    all.replace(column.title(), column, translated);
+  }
+
+  /** Adds an empty column that the files lack. */
+  void addAbsent(String name) {
+    Column column = new Column(name, false);
+    IntStream.range(0, rows).forEach(_ -> column.add("", Float.NaN));
+    columns.put(name, column);
+  }
+
+  boolean isInFile(Column column) {
+    return all.get(column.title()) == column;
+  }
+
+  /**
+   * A column of the files, even if it is ignored: by its title, or else by its mapped name.
+   *
+   * @throws DataFormatException if there is none
+   */
+  Column inFile(String title) {
+    return Optional.ofNullable(all.get(title))
+        .or(() -> all.values().stream().filter(c -> c.title().equalsIgnoreCase(title)).findFirst())
+        .filter(column -> column.size() == rows)
+        .or(() -> find(title).filter(this::isInFile))
+        .orElseThrow(() -> new DataFormatException("%s has no column %s.", file(), title));
+  }
+
+  /**
+   * The samples: rows, or windows of successive rows of a file.
+   *
+   * @throws DataFormatException if there are none
+   */
+  public Dataset build() {
+    checkNamed("ignore", mapping().isForNewRows() ? List.of() : options.ignore());
+    checkNamed(
+        options.identifier().isPresent() ? "identifier" : "together",
+        options.together().stream().toList());
+    checkNamed("keep", options.keep());
+    mapping().applyTo(this);
+    findTime();
+    if (!images.isEmpty()) {
+      return ImageTable.read(this);
+    }
+    for (Column column : columns()) {
+      if (column.limits() > 0 && column.isNumber()) {
+        notes.addItem(
+            "Values such as <2.0 are replaced by their limit: %s.",
+            column.name() + " (" + Numbers.count(column.limits(), "row") + ")");
+      }
+    }
+    IntStream.Builder starts = IntStream.builder();
+    int start = 0;
+    for (int length : series()) {
+      for (int row = 0; row + options.window() <= length; row += options.stride()) {
+        starts.add(start + row);
+      }
+      start += length;
+    }
+    int[] samples = starts.build().toArray();
+    if (samples.length == 0 || columns.isEmpty()) {
+      throw new DataFormatException(
+          "%s has %d rows and %d columns; it needs a label column, a feature, and rows for at least"
+              + " one sample (%d).",
+          file(), rows, columns.size(), options.window());
+    }
+    return TableSamples.of(this, samples);
+  }
+
+  /** Brings the rows of each time series together, and returns their lengths. */
+  private List<Integer> series() {
+    IntStream files = IntStream.range(0, parts.size());
+    if (options.window() == 1 || columns.isEmpty()) {
+      return files.mapToObj(p -> end(p) - parts.get(p).start()).toList();
+    }
+    List<List<Integer>> series =
+        TimeSeries.in(
+            this,
+            files
+                .mapToObj(p -> IntStream.range(parts.get(p).start(), end(p)).boxed().toList())
+                .toList());
+    int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
+    allColumns().forEach(column -> column.reorder(order));
+    time = time.map(own -> own.reordered(order));
+    isReordered = !Arrays.equals(order, allRows());
+    lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
+    return series.stream().map(List::size).toList();
+  }
+
+  private void checkNamed(String option, List<String> names) {
+    for (String name : names) {
+      if (!all.containsKey(name)) {
+        throw new DataFormatException(
+            "%s: '%s' names a column %s, which %s lacks.%s",
+            options.fileFor(file()),
+            option,
+            name,
+            file(),
+            mapping().replaces(name)
+                ? " Use the column's name in the file, not the mapped one."
+                : "");
+      }
+    }
+  }
+}

@@ -1,0 +1,303 @@
+package io.coppice.learning.statistics;
+
+import static io.coppice.common.Numbers.floats;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.Moments;
+import io.coppice.learning.data.Notes;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
+import io.coppice.learning.data.Proposal;
+import io.coppice.learning.data.Target;
+import io.coppice.learning.data.table.ValueGroup;
+import io.coppice.learning.nn.Shape;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.OptionalDouble;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/**
+ * The statistics of a table under differential privacy: one histogram for each column with ramps,
+ * one for the label, and the number of people. Their cells follow from the operator's table alone.
+ */
+public final class NoisyHistograms {
+
+  /** What a person adds to each histogram. Its rows share that equally. */
+  public static final long PERSON = 1 << 16;
+
+  private static final int ASKED_RAMPS = 16;
+  private static final int MOST_RAMPS = 16;
+
+  /** Each of the operator's knots counts as so many people, so that noise cannot erase them all. */
+  private static final long AT_KNOT = 10;
+
+  /** A class of fewer people, times {@link Result#noise}, drowns in the noise of training. */
+  private static final int LEARNABLE = 100;
+
+  /** The largest share over the smallest. So no class weighs ten times less than another. */
+  private static final int MOST_UNEVEN = 100;
+
+  /** Marks a missing number, because inputs are never NaN. */
+  private static final float MISSING = Float.MAX_VALUE;
+
+  /** Of a number to predict, in the operator's deviations from the operator's mean. */
+  private static final List<Double> TARGET_KNOTS =
+      IntStream.rangeClosed(-4, 4).mapToObj(k -> k / 2.0).toList();
+
+  /**
+   * @param people an estimate, at least 1
+   * @param noise the root of the number of keepers, divided by mu of statistics and training
+   */
+  public record Result(Proposal proposal, long people, double noise) {}
+
+  private final DataSpec asked;
+
+  /** The same with one input for each column of numbers: its value. */
+  private final DataSpec raw;
+
+  private final List<Cells> columns = new ArrayList<>();
+  private final Cells target;
+
+  /** The sum has the columns, then the people, then the label. */
+  private final int peopleAt;
+
+  /**
+   * @param asked its knots give the cells, and its words and classes stay
+   */
+  public NoisyHistograms(DataSpec asked) {
+    this.asked = asked;
+    List<Feature> unscaled = new ArrayList<>();
+    int input = 0;
+    int first = 0;
+    for (Feature column : asked.columns()) {
+      if (column instanceof Feature.Number number && number.ramps().isPresent()) {
+        columns.add(new Cells(input, first, number.ramps().get().knots()));
+        first += columns.getLast().length();
+        unscaled.add(new Feature.Number(number.name(), 0, 1, OptionalDouble.of(MISSING)));
+      } else {
+        unscaled.add(column);
+      }
+      input += unscaled.getLast().inputs();
+    }
+    this.raw = asked.withColumns(unscaled);
+    this.peopleAt = first;
+    this.target = new Cells(0, first + 1, TARGET_KNOTS);
+  }
+
+  /**
+   * What to ask: a table's own proposal, with as many knots as its rows allow.
+   *
+   * @throws DataFormatException as {@link ValueGroup#of}
+   */
+  public static DataSpec question(Dataset table, DataSpec proposed) {
+    List<List<ValueGroup>> groups = ValueGroup.of(table, proposed, false);
+    List<Feature> finer = new ArrayList<>(proposed.columns());
+    for (int c = 0; c < finer.size(); c++) {
+      if (finer.get(c) instanceof Feature.Number number) {
+        SortedMap<Double, Long> counts = new TreeMap<>();
+        groups.get(c).stream()
+            .filter(group -> Float.isFinite(group.number()))
+            .forEach(group -> counts.merge((double) group.number(), group.rows(), Long::sum));
+        var ramps = PiecewiseLinearEncoding.withAtMost(ASKED_RAMPS, counts, 0);
+        finer.set(c, number.with(ramps.or(number::ramps)));
+      }
+    }
+    return proposed.withColumns(finer).with(proposed.classes(), List.of());
+  }
+
+  /** The number of values in the sum. */
+  public int length() {
+    return peopleAt
+        + 1
+        + (asked.target().isPresent() ? target.length() : asked.classes().size() + 1);
+  }
+
+  /** The largest Euclidean norm of {@link #ofPerson}. */
+  public double sensitivity() {
+    return PERSON * Math.sqrt(columns.size() + 2);
+  }
+
+  /**
+   * A table as {@link #ofPerson} takes it. No value makes this fail.
+   *
+   * @throws DataFormatException as {@link Dataset#fitByRecord}, or if samples have several rows
+   */
+  public Dataset fit(Dataset table) {
+    if (table.width() > 1) {
+      throw new DataFormatException("The run counts single rows, but these samples are windows.");
+    }
+    return table.fitByRecord(raw, new Shape(raw.inputs(), 1, 1));
+  }
+
+  /** What the {@linkplain #fit fitted} rows of one person add to the sum. */
+  public long[] ofPerson(Dataset rows) {
+    long[] sum = new long[length()];
+    float[] inputs = new float[rows.imageSize()];
+    for (int row = 0; row < rows.size(); row++) {
+      rows.copySample(row, inputs, 0);
+      for (Cells cells : columns) {
+        sum[cells.of(inputs[cells.input])] += PERSON;
+      }
+      sum[peopleAt] += PERSON;
+      sum[labelCell(rows, row)] += PERSON;
+    }
+    Arrays.setAll(sum, i -> sum[i] / rows.size());
+    return sum;
+  }
+
+  private int labelCell(Dataset rows, int row) {
+    if (!rows.isKnown(row)) {
+      return length() - 1;
+    }
+    return asked.target().isPresent()
+        ? target.of(rows.wanted(row))
+        : peopleAt + 1 + rows.label(row);
+  }
+
+  /**
+   * Reads the sum of all agents. Partners repeat this, and get the same bits.
+   *
+   * @param deviation of the noise in each value of the sum
+   * @param noise as in the result
+   */
+  public Result read(long[] total, double deviation, double noise) {
+    double[] counts =
+        Arrays.stream(total).mapToDouble(n -> Math.clamp((double) n / PERSON, 0, 1e9)).toArray();
+    double spread = deviation / PERSON;
+    long people = Math.max(1, Math.round(counts[peopleAt]));
+    int most =
+        Math.min(MOST_RAMPS, PiecewiseLinearEncoding.mostRamps(people, asked.columns().size()));
+    List<Feature> found = new ArrayList<>(asked.columns());
+    for (int c = 0, next = 0; c < found.size(); c++) {
+      if (found.get(c) instanceof Feature.Number number && number.ramps().isPresent()) {
+        found.set(c, column(number, columns.get(next++), counts, spread, most));
+      }
+    }
+    Notes notes = new Notes();
+    double unknown = counts[length() - 1];
+    notes.warnIf(
+        unknown > 4 * spread,
+        "About %,.0f people have no label, or a class that --data lacks, so training skips them.",
+        unknown);
+    DataSpec spec = asked.withColumns(found);
+    DataSpec labelled =
+        asked.target().isPresent()
+            ? spec.predicting(target(Moments.of(target.values(counts, spread))))
+            : spec.with(asked.classes(), shares(counts, LEARNABLE * noise, notes));
+    return new Result(new Proposal(labelled, notes.list()), people, noise);
+  }
+
+  private static Feature column(
+      Feature.Number asked, Cells cells, double[] counts, double spread, int mostRamps) {
+    SortedMap<Double, Long> values = cells.values(counts, spread);
+    double missing = counts[cells.of(MISSING)];
+    Moments moments = Moments.of(values);
+    return new Feature.Number(
+        asked.name(),
+        moments.mean(),
+        moments.deviation(),
+        OptionalDouble.empty(),
+        PiecewiseLinearEncoding.withAtMost(
+                mostRamps, values, missing > 3 * spread ? (long) missing : 0)
+            .or(asked::ramps));
+  }
+
+  private Target target(Moments scaled) {
+    Target own = asked.target().orElseThrow();
+    double mean = own.mean() + own.deviation() * scaled.mean();
+    double deviation = own.deviation() * scaled.deviation();
+    return Moments.target(new double[] {mean - deviation, mean + deviation});
+  }
+
+  /** Raises tiny shares, because a heavy class lowers what people of all other classes add. */
+  private List<Double> shares(double[] counts, double learnable, Notes notes) {
+    double[] ofClass = Arrays.copyOfRange(counts, peopleAt + 1, length() - 1);
+    List<String> rare =
+        IntStream.range(0, ofClass.length)
+            .filter(c -> ofClass[c] < learnable)
+            .mapToObj(asked.classes()::get)
+            .toList();
+    notes.warnIf(
+        !rare.isEmpty(),
+        "Fewer than about %,.0f people have class %s, so the privacy noise may keep the model"
+            + " from learning it.",
+        learnable,
+        DataSpec.listed(rare));
+    double least = Math.max(learnable, Arrays.stream(ofClass).max().orElse(0) / MOST_UNEVEN);
+    Arrays.setAll(ofClass, c -> Math.max(ofClass[c], least));
+    double all = Arrays.stream(ofClass).sum();
+    return Arrays.stream(ofClass).mapToObj(count -> Moments.rounded(count / all, 3)).toList();
+  }
+
+  /**
+   * The cells of a column: one for each edge, because codes and zeros are frequent, one for each
+   * gap, and the last one for missing values. Edges are the knots, and ever wider steps outside.
+   */
+  private static final class Cells {
+
+    /** On each side, from an eighth of the knots' range to 64 times that range. */
+    private static final int OUTER = 19;
+
+    /** The people in a gap are spread over so many values. */
+    private static final int PLACES = 4;
+
+    private final int input;
+    private final int first;
+    private final double[] edges;
+    private final float[] compared;
+
+    Cells(int input, int first, List<Double> knots) {
+      this.input = input;
+      this.first = first;
+      edges = new double[knots.size() + 2 * OUTER];
+      for (int k = 0; k < knots.size(); k++) {
+        edges[OUTER + k] = knots.get(k);
+      }
+      for (int k = 0; k < OUTER; k++) {
+        double distance = (knots.getLast() - knots.getFirst()) * StrictMath.pow(2, k / 2.0 - 3);
+        edges[OUTER - 1 - k] = knots.getFirst() - distance;
+        edges[OUTER + knots.size() + k] = knots.getLast() + distance;
+      }
+      compared = floats(edges.length, e -> edges[e]);
+    }
+
+    int length() {
+      return 2 * edges.length;
+    }
+
+    /** The place of a value's cell in the sum. */
+    int of(float value) {
+      if (!(value < MISSING)) {
+        return first + length() - 1;
+      }
+      int found = Arrays.binarySearch(compared, value + 0f); // not -0
+      return first + Math.clamp(found >= 0 ? 2 * found : -2 * found - 3, 0, length() - 2);
+    }
+
+    /** People by value, without the cells that may hold nothing but noise. */
+    SortedMap<Double, Long> values(double[] counts, double spread) {
+      SortedMap<Double, Long> values = new TreeMap<>();
+      for (int cell = 0; cell < length() - 1; cell++) {
+        double low = edges[cell / 2];
+        double high = edges[(cell + 1) / 2];
+        boolean isEdge = cell % 2 == 0;
+        boolean isInside = cell >= 2 * OUTER && cell < length() - 1 - 2 * OUTER;
+        if (isEdge && isInside) {
+          values.merge(low, AT_KNOT, Long::sum);
+        }
+        // Far outside, a false count would ruin the deviation.
+        double least = spread * (!isInside ? 5 : isEdge ? 2 : 1);
+        long each = Math.round(counts[first + cell] / PLACES);
+        for (int place = 0; place < PLACES && each > 0 && counts[first + cell] > least; place++) {
+          values.merge(low + (high - low) * (place + 0.5) / PLACES, each, Long::sum);
+        }
+      }
+      return values;
+    }
+  }
+}

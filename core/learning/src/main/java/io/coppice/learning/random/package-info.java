@@ -1,2 +1,0 @@
-/** Random numbers from a seed. They are the same on every machine, so runs can be replayed. */
-package io.coppice.learning.random;

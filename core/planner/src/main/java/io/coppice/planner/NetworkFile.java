@@ -1,0 +1,101 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.FILE;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.nn.ActivationFunction;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.learning.nn.LayerStack;
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.Backbone;
+import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.run.user.UserError;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/** What the user's ONNX file says, before the draft that names it is complete. */
+final class NetworkFile {
+
+  private NetworkFile() {}
+
+  private static Optional<Path> path(RunDraft draft) {
+    return draft.text(FILE).filter(file -> file.matches("(?i).*\\.onnx")).map(Path::of);
+  }
+
+  private static Architecture read(Path file) {
+    return UserError.reading("--model", () -> OnnxNetwork.read(file).architecture());
+  }
+
+  /** The user's network, if it is for images. */
+  static Optional<Backbone> backbone(RunDraft draft) {
+    try {
+      return path(draft).map(draft::backbone).filter(Backbone::takesImages);
+    } catch (IllegalArgumentException e) {
+      return Optional.empty(); // the draft says what is wrong with the file
+    }
+  }
+
+  /** The layers of the user's file, to ask about its input. It may lack a head. */
+  static Optional<LayerStack> layers(RunDraft draft) {
+    return backbone(draft)
+        .map(own -> UserError.reading("--model", () -> own.withHead(2).architecture()))
+        .or(() -> path(draft).map(NetworkFile::read))
+        .map(Architecture::stack);
+  }
+
+  /** A model that was exported from a run knows its columns and classes. */
+  static Optional<DataSpec> preparation(RunDraft draft) {
+    try {
+      return path(draft).flatMap(OnnxNetwork::preparation);
+    } catch (IllegalArgumentException e) {
+      return Optional.empty(); // the draft says what is wrong with the file
+    }
+  }
+
+  /** Whether the draft's network scales its input itself, as pipelines of scikit-learn do. */
+  static boolean scalesInput(RunDraft draft) {
+    return layers(draft).filter(stack -> stack.scalesInput() || scalesPixels(stack)).isPresent();
+  }
+
+  /** The same factor for all channels is read as an activation. */
+  private static boolean scalesPixels(LayerStack stack) {
+    return stack.input().height() > 1 && stack.layers().getFirst() instanceof LayerSpec.Activation;
+  }
+
+  /**
+   * Whether the draft's network divides its input by far more than any deviation of pixels from 0
+   * to 1. It then expects them from 0 to 255, as Keras' Rescaling does.
+   */
+  static boolean expectsBytes(RunDraft draft) {
+    double factor = 1;
+    for (LayerSpec layer : layers(draft).map(LayerStack::layers).orElse(List.of())) {
+      if (layer instanceof LayerSpec.Scaling scaling) {
+        factor *= scaling.factors().getFirst();
+      } else if (layer instanceof LayerSpec.Activation line
+          && line.curve() == ActivationFunction.LINE) {
+        factor *= line.a();
+      } else if (!(layer instanceof LayerSpec.Transpose)) {
+        break;
+      }
+    }
+    return Math.abs(factor) < 0.1;
+  }
+
+  static void checkFits(Shape found, int classes, boolean isNumbered, Path file) {
+    Architecture network = read(file);
+    Shape taken = network.stack().input();
+    if (!found.isLike(taken) || classes > network.classes()) {
+      throw UserError.badInput(
+          "--data has samples of %s in %d classes; %s takes %s and knows %d classes.",
+          found, classes, file.getFileName(), taken, network.classes());
+    }
+    if (classes < network.classes() && !isNumbered) {
+      throw UserError.badInput(
+          "--data has %d classes; %s knows %d; name all of them, in its order: --set"
+              + " data.classes=[a, b, ...].",
+          classes, file.getFileName(), network.classes());
+    }
+  }
+}

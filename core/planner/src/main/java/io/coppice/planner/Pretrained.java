@@ -1,0 +1,162 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.NETWORK;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.ImageFit;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.nn.Shape;
+import io.coppice.learning.onnx.Backbone;
+import io.coppice.learning.onnx.MobileNet;
+import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.run.relay.CachedFile;
+import io.coppice.run.user.UserError;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The pretrained network of a draft, with a new head: MobileNet, or a user's network for images.
+ */
+final class Pretrained {
+
+  private Pretrained() {}
+
+  /** Whether a draft starts from the makers' weights. A run that continues has its own. */
+  static boolean isMobileNet(RunDraft draft) {
+    return draft
+        .text(FILE)
+        .map(file -> file.matches("(?i).*\\.tflite"))
+        .orElse(!draft.continues() && draft.chosen(NETWORK).equals(Optional.of(MobileNet.NAME)));
+  }
+
+  /** The user's network, if its outputs are not the draft's classes. */
+  static Optional<Backbone> unfitFile(RunDraft draft) {
+    return NetworkFile.backbone(draft).filter(network -> isUnfit(network, draft));
+  }
+
+  /** Whether the user's network is the result of a run that gave it a new head. */
+  static boolean isSolved(RunDraft draft) {
+    return NetworkFile.backbone(draft).filter(Backbone::hasAddedHead).isPresent();
+  }
+
+  /** Whether the user's network has no channels to cut, or has lost them in an earlier run. */
+  static boolean staysWhole(RunDraft draft) {
+    return (isSolved(draft) && !Continuation.hasDensity(draft))
+        || NetworkFile.layers(draft).map(ChannelSurgeon::layers).filter(List::isEmpty).isPresent();
+  }
+
+  private static boolean isUnfit(Backbone network, RunDraft draft) {
+    List<String> classes = classes(draft);
+    // Users may rename the classes of an exported model.
+    boolean hasOthers =
+        draft.text("data.classes").or(() -> draft.text("model.classes")).isEmpty()
+            && NetworkFile.preparation(draft)
+                .filter(own -> !own.classes().equals(classes))
+                .isPresent();
+    return classes.size() > 1 && (hasOthers || !network.hasClasses(classes.size()));
+  }
+
+  private static List<String> classes(RunDraft draft) {
+    List<String> named = draft.data().classes();
+    return draft
+        .chosen("model.classes")
+        .filter(count -> named.isEmpty() && count.matches("\\d{1,5}"))
+        .map(count -> DataSpec.numbered(Integer.parseInt(count)).classes())
+        .orElse(named);
+  }
+
+  /**
+   * The network of a draft that {@linkplain RunDraft#hasNewHead has a new head}.
+   *
+   * @throws UserError if its weights cannot be had, or it does not fit the data
+   */
+  static OnnxNetwork network(RunDraft draft) {
+    int classes = classes(draft).size();
+    if (classes < 2 || !draft.data().columns().isEmpty()) {
+      throw UserError.badInput(
+          "A pretrained network needs images in at least two classes: give such --data, or --set"
+              + " \"data.classes=[a, b]\".");
+    }
+    return UserError.reading(
+        "--model",
+        () -> NetworkFile.backbone(draft).orElseGet(() -> mobileNet(draft)).withHead(classes));
+  }
+
+  private static Backbone mobileNet(RunDraft draft) {
+    Shape input = DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT);
+    if (draft.isOnlyChecked()) {
+      return MobileNet.withoutWeights(input);
+    }
+    CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
+    Optional<Path> copy = draft.text(FILE).map(Path::of);
+    byte[] bytes =
+        copy.isEmpty()
+            ? makers.read("train from scratch with --model lenet5")
+            : makers
+                .readCopy(copy.get())
+                .orElseThrow(
+                    () ->
+                        UserError.badInput(
+                            "%s is missing, or not a copy of %s; other networks must be ONNX files.",
+                            copy.get(), MobileNet.ADDRESS));
+    return MobileNet.of(bytes, input);
+  }
+
+  /** See {@link RunDraft#aboutNetwork}. */
+  static Optional<String> note(RunDraft draft) {
+    String head = "a new head for %d classes.".formatted(classes(draft).size());
+    if (isMobileNet(draft)) {
+      Shape input = DataDefaults.input(draft).orElse(MobileNet.USUAL_INPUT);
+      return Optional.of(
+          "The network is Google's MobileNet, pretrained on ImageNet, with %s It sees %s in %d x %d pixels; data.pictures changes that."
+              .formatted(
+                  head,
+                  draft.data().imageFit() == ImageFit.CROP
+                      ? "the middle of each image"
+                      : "each image",
+                  input.width(),
+                  input.height()));
+    }
+    return unfitFile(draft)
+        .map(
+            network ->
+                "%s does not have these classes, so %s %s%s"
+                    .formatted(
+                        Path.of(draft.text(FILE).orElseThrow()).getFileName(),
+                        network.hasHead() ? "its last layer is replaced by" : "it gets",
+                        head,
+                        aboutPixels(draft.data().scaling())));
+  }
+
+  /** A file does not say what it was trained with, and a wrong guess only lowers the accuracy. */
+  private static String aboutPixels(PixelScaling scaling) {
+    String how =
+        scaling.equals(PixelScaling.IMAGENET)
+            ? "are scaled as for ImageNet"
+            : scaling.isNone()
+                ? "go from 0 to 1"
+                : scaling.equals(PixelScaling.bytes(scaling.means().size()))
+                    ? "go from 0 to 255"
+                    : "";
+    return how.isEmpty()
+        ? ""
+        : " Pixels %s; data.means and data.deviations change that.".formatted(how);
+  }
+
+  /** Says how much of the user's network a cut cannot reach. */
+  static Optional<String> wholeLayers(RunDraft draft) {
+    return NetworkFile.layers(draft)
+        .filter(_ -> draft.solves() && !isSolved(draft))
+        .map(
+            stack ->
+                "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions that alone read %d to %,d channels. All other channels stay whole."
+                    .formatted(
+                        ChannelSurgeon.layers(stack).size(),
+                        stack.layout().prunable().size(),
+                        ChannelSurgeon.NARROWEST,
+                        ChannelSurgeon.WIDEST));
+  }
+}

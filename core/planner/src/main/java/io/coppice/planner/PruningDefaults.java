@@ -1,0 +1,158 @@
+package io.coppice.planner;
+
+import static io.coppice.common.Preconditions.unless;
+
+import io.coppice.learning.nn.Architecture;
+import io.coppice.run.Choice;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.common.Figures;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * How a private or short run prunes if nobody has chosen a policy. It cuts whole units, because
+ * that reads only public sums, and shrinks updates and exported files alike. docs/policies.md has
+ * the figures.
+ */
+final class PruningDefaults {
+
+  static final String POLICY = "pruning.policy";
+  static final String COST = "pruning.target-cost";
+  static final String EVERY = "pruning.reconfigure-every";
+
+  /** Pruning that saves less than this share is not worth it. */
+  private static final double LEAST_SAVING = 0.15;
+
+  /** With its defaults, PruneFL earns back a private run's uploads of importance by then. */
+  static final int PRUNEFL_ROUNDS = 100;
+
+  /** With more classes, a table's network first has to find out which neurons it needs. */
+  private static final int FEW_CLASSES = 5;
+
+  private static final int MANY_CLASSES = 10;
+
+  private PruningDefaults() {}
+
+  /**
+   * The policy, and then its settings.
+   *
+   * @param run has its data, network and rounds
+   */
+  static List<Choice> of(TrainingRun run) {
+    if (run.getRounds() < UnitPruning.LEAST_ROUNDS) {
+      return none("cutting units needs at least " + UnitPruning.LEAST_ROUNDS + " rounds");
+    }
+    if (run.getModel() != null
+        && (FineTuning.isExported(run) || ImportedNetwork.density(run) < 1)) {
+      return none("the model is trained or pruned already, so it keeps its size");
+    }
+    if (!ImportedNetwork.isComputable(run)) {
+      return fallback(run, "cutting units needs the network's layers as an ONNX file");
+    }
+    Architecture network = RunDefinition.architecture(run);
+    return UnitPruning.leastCost(network) > 1 - LEAST_SAVING
+        ? fallback(run, "the network has hardly any channels or neurons to cut")
+        : cut(run, network);
+  }
+
+  /** Whether a run that cuts units has the size that it would get by default. */
+  static boolean areIn(TrainingRun run) {
+    String cost = String.valueOf(run.getPruning().getTargetCost());
+    return run.getPrivacy() != null
+        && (!RunDefinition.hasDifferentialPrivacy(run) || NoiseDefaults.areIn(run))
+        && of(run).stream()
+            .anyMatch(choice -> choice.key().equals(COST) && choice.value().equals(cost));
+  }
+
+  private static List<Choice> cut(TrainingRun run, Architecture network) {
+    boolean isTable = network.height() == 1;
+    if (isTable && network.classes() > MANY_CLASSES) {
+      return none("a table with over " + MANY_CLASSES + " classes needs all neurons");
+    }
+    boolean hasNoise = RunDefinition.hasDifferentialPrivacy(run);
+    if (hasNoise && network.classes() > FEW_CLASSES) {
+      return none("with noise, over " + FEW_CLASSES + " classes need all neurons");
+    }
+    Choice policy =
+        new Choice(
+            POLICY,
+            UnitPruning.NAME,
+            "cutting whole neurons and channels shrinks the updates and the model");
+    if (!ImportedNetwork.isBuiltIn(run)) {
+      return List.of(
+          policy, new Choice(COST, "0.5", "your own network may have few units to spare"));
+    }
+    boolean isAtOnce = isTable ? network.classes() <= FEW_CLASSES : isLarge(network);
+    Choice cost =
+        hasNoise ? new Choice(COST, "0.5", "the network is small already") : cost(network);
+    return isAtOnce
+        ? List.of(policy, cost, new Choice(EVERY, "1", "it is cut in the first three rounds"))
+        : List.of(policy, cost);
+  }
+
+  private static Choice cost(Architecture network) {
+    if (network.height() == 1 && network.classes() > 2) {
+      return new Choice(COST, "0.5", "several classes need half of the network");
+    }
+    if (network.height() > 1 && (network.channels() > 1 || network.classes() > MANY_CLASSES)) {
+      return new Choice(
+          COST,
+          isLarge(network) ? "0.5" : "0.7",
+          "colour images and many classes need more channels");
+    }
+    return new Choice(COST, "0.25", "a quarter of the network is usually enough");
+  }
+
+  /** On a thin link, each round before the cut takes minutes. */
+  private static boolean isLarge(Architecture network) {
+    return network.layout().prunableSize() > 1_000_000;
+  }
+
+  private static List<Choice> none(String reason) {
+    return List.of(new Choice(POLICY, RunDefinition.NO_PRUNING, reason));
+  }
+
+  private static List<Choice> fallback(TrainingRun run, String reason) {
+    return run.getRounds() >= PRUNEFL_ROUNDS
+        ? List.of(new Choice(POLICY, PruneFl.NAME, reason))
+        : none(reason + ", and the run is too short for prunefl");
+  }
+
+  /** Says so if PruneFL cannot pay in a run, even if each decision removes all that it may. */
+  static Optional<String> tooShort(RunDefinition run) {
+    PruningPolicy pruning = run.definition().getPruning();
+    if (!pruning.getPolicy().equals(PruneFl.NAME) || run.firstRound() < 0) {
+      return Optional.empty();
+    }
+    double importance =
+        Objects.requireNonNullElse(pruning.getImportanceShare(), 1.0)
+            * LogTensors.encoding(run.encoding(ShardKind.IMPORTANCE)).bytesPerValue()
+            / LogTensors.encoding(run.encoding(ShardKind.DELTA)).bytesPerValue();
+    int rounds = run.definition().getRounds();
+    double density = 1;
+    double upload = 0; // in rounds without pruning
+    for (int round = 0; round < rounds; round++) {
+      upload += density;
+      if (run.uploadsIn(round)) {
+        upload += importance;
+        density *= 1 - pruning.getMaxDecrease();
+      }
+    }
+    double saving = 1 - upload / rounds;
+    return unless(
+        saving >= LEAST_SAVING,
+        "Warning: This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
+        Figures.count(run.decisions().count(), "pruning step"),
+        Figures.count(rounds, "round"),
+        saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",
+        run.isComputable() && rounds >= UnitPruning.LEAST_ROUNDS ? ", or --pruning units" : "");
+  }
+}

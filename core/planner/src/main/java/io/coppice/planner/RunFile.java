@@ -1,0 +1,186 @@
+package io.coppice.planner;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.NullNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import io.coppice.learning.data.PlainYaml;
+import io.coppice.run.settings.Settings;
+import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.io.StringReader;
+import java.nio.charset.CharacterCodingException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.error.Mark;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
+import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.NodeTuple;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
+import org.yaml.snakeyaml.nodes.Tag;
+
+/**
+ * Reads settings from a YAML or JSON file. Groups become dots: {@code training: {batch: 20}} sets
+ * {@code training.batch}.
+ */
+final class RunFile {
+
+  /**
+   * @param place file, line and column, as the start of a message
+   */
+  record Value(JsonNode json, String place) {}
+
+  private final Path file;
+  private final Map<String, Value> values = new LinkedHashMap<>();
+  private final List<String> problems = new ArrayList<>();
+
+  private RunFile(Path file) {
+    this.file = file;
+  }
+
+  /**
+   * The values in a file's text by key. Adds its mistakes to {@code problems}.
+   *
+   * @param file name for messages; relative paths start in its directory
+   */
+  static Map<String, Value> parse(String text, Path file, List<String> problems) {
+    RunFile reader = new RunFile(file);
+    reader.compose(text);
+    problems.addAll(reader.problems);
+    return reader.values;
+  }
+
+  static String read(Path file) {
+    try {
+      if (!Files.exists(file)) {
+        throw UserError.badInput("--file: There is no file " + file + ".");
+      }
+      return Files.readString(file);
+    } catch (CharacterCodingException e) {
+      throw UserError.badInput(e, "--file: " + file + " is not text in UTF-8.");
+    } catch (IOException e) {
+      throw UserError.badInput(e, "--file: " + file + " cannot be read: " + e.getMessage() + ".");
+    }
+  }
+
+  private void compose(String text) {
+    // JSON may be indented with tabs, YAML may not.
+    String yaml = text.stripLeading().startsWith("{") ? text.replace('\t', ' ') : text;
+    try {
+      Node root = new Yaml(PlainYaml.options()).compose(new StringReader(yaml));
+      if (root != null) {
+        group("", root);
+      }
+    } catch (MarkedYAMLException e) {
+      problems.add(place(e.getProblemMark()) + wrong(e));
+    } catch (YAMLException e) {
+      problems.add(file + ": " + wrong(e));
+    }
+  }
+
+  private static String wrong(YAMLException e) {
+    return "This cannot be read as YAML: " + PlainYaml.problem(e) + ".";
+  }
+
+  private String place(Mark mark) {
+    return file + ":" + (mark.getLine() + 1) + ":" + (mark.getColumn() + 1) + ": ";
+  }
+
+  private void group(String path, Node node) {
+    if (!(node instanceof MappingNode mapping)) {
+      problems.add(
+          place(node.getStartMark())
+              + (path.isEmpty() ? "A run definition" : path.substring(0, path.length() - 1))
+              + " must be a group of settings, such as 'rounds: 100'.");
+      return;
+    }
+    for (NodeTuple entry : mapping.getValue()) {
+      if (entry.getKeyNode() instanceof ScalarNode key) {
+        value(path + key.getValue(), key, entry.getValueNode());
+      } else {
+        problems.add(place(entry.getKeyNode().getStartMark()) + "A key must be a word.");
+      }
+    }
+  }
+
+  private void value(String key, ScalarNode at, Node node) {
+    if (node instanceof MappingNode) {
+      group(key + ".", node);
+      return;
+    }
+    JsonNode value = json(node);
+    if (value.isNull()) {
+      problems.add(place(at.getStartMark()) + key + " has no value: give it one, or leave it out.");
+      return;
+    }
+    String place = place(node.getStartMark());
+    if (values.putIfAbsent(key, new Value(located(key, value), place)) != null) {
+      problems.add(place + key + " is given twice.");
+    }
+  }
+
+  private JsonNode located(String key, JsonNode value) {
+    Path directory = file.toAbsolutePath().getParent();
+    return value.isTextual()
+        ? Settings.find(key)
+            .map(setting -> setting.kind().located(value.textValue(), directory))
+            .<JsonNode>map(TextNode::valueOf)
+            .orElse(value)
+        : value;
+  }
+
+  /** Scalars stay as they were written. */
+  private static JsonNode json(Node node) {
+    return switch (node) {
+      case SequenceNode list -> {
+        ArrayNode items = JsonNodeFactory.instance.arrayNode();
+        list.getValue().forEach(item -> items.add(json(item)));
+        yield items;
+      }
+      case MappingNode group -> {
+        ObjectNode values = JsonNodeFactory.instance.objectNode();
+        group
+            .getValue()
+            .forEach(
+                entry -> values.set(text(json(entry.getKeyNode())), json(entry.getValueNode())));
+        yield values;
+      }
+      case ScalarNode scalar when !node.getTag().equals(Tag.NULL) && !scalar.getValue().isBlank() ->
+          TextNode.valueOf(scalar.getValue().strip());
+      default -> NullNode.getInstance();
+    };
+  }
+
+  /** A value from a command line, where lists and groups have brackets. */
+  static JsonNode value(String text) {
+    if (text.startsWith("[") || text.startsWith("{")) {
+      try {
+        return json(new Yaml(PlainYaml.options()).compose(new StringReader(text)));
+      } catch (YAMLException e) {
+        return TextNode.valueOf(text); // the setting says what it wants
+      }
+    }
+    return TextNode.valueOf(text);
+  }
+
+  /** A value as text. A list becomes [1, 2], or one item per line if one has spaces. */
+  static String text(JsonNode value) {
+    if (!value.isArray()) {
+      return value.isTextual() ? value.textValue() : value.toString();
+    }
+    List<String> items = value.valueStream().map(RunFile::text).toList();
+    return items.stream().anyMatch(item -> item.matches(".*[ ,].*"))
+        ? String.join("\n", items)
+        : "[" + String.join(", ", items) + "]";
+  }
+}

@@ -1,0 +1,170 @@
+package io.coppice.planner;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.Surgeon;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.Setting;
+import io.coppice.run.settings.Settings;
+import io.coppice.common.Figures;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LongSums;
+import io.coppice.schemas.Privacy;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.TrainingRun;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/** Writes settings for people: an example file, the table in the docs, and descriptions of runs. */
+public final class SettingsText {
+
+  private SettingsText() {}
+
+  /** An example file with every setting, its meaning and its default. */
+  public static String example() {
+    StringBuilder file =
+        new StringBuilder(
+            """
+            # A run on a Coppice cluster. Every setting is here, as a comment with its default. Set what you want to change.
+            # To check this file:  coppice run start --file run.yaml --dry-run
+
+            # run: mnist-1   # The run's id, %s. Default: made from date and time
+            """
+                .formatted(LogKeys.NAME_WORDS));
+    String group = "";
+    for (Setting setting : Settings.ALL) {
+      String path = setting.key().substring(0, setting.key().lastIndexOf('.') + 1);
+      if (!path.equals(group)) {
+        group = path;
+        file.append(path.isEmpty() ? "\n" : "\n# " + path.substring(0, path.length() - 1) + "\n");
+      }
+      file.append(
+          "%-42s # %s. %s\n"
+              .formatted(
+                  "# " + setting.key() + ": " + setting.byDefault(),
+                  setting.about(),
+                  setting.kind().words()));
+    }
+    return file.toString();
+  }
+
+  /** What a run trains and how it prunes, in two sentences; none for a run without a network. */
+  public static List<String> summary(RunDefinition run) {
+    if (!run.algorithm().trainsNetwork()) {
+      return List.of();
+    }
+    TrainingRun own = run.definition();
+    DataSpec data = run.dataSpec();
+    String task =
+        data.columns().isEmpty()
+            ? data.classes().isEmpty() || !run.isComputable() // only its script knows the classes
+                ? ""
+                : ", to tell " + data.classes().size() + " classes apart"
+            : ", to predict '%s' from %s"
+                .formatted(
+                    data.label().orElse("label"), Figures.count(data.columns().size(), "column"));
+    int agents = own.getParticipation().getExpectedAgents();
+    return List.of(
+        "%s %s the network %s (%s) for %s%s%s."
+            .formatted(
+                Figures.count(agents, "agent"),
+                agents == 1 ? "trains" : "train",
+                own.getArchitecture().getNetwork(),
+                Figures.count(run.layout().size(), "parameter"),
+                own.getEvaluation().getPatience() > 0 ? "up to " : "",
+                Figures.count(own.getRounds(), "round"),
+                task),
+        pruning(own.getPruning(), run.continuesFrom().isPresent()));
+  }
+
+  private static String pruning(PruningPolicy pruning, boolean continues) {
+    return switch (pruning.getPolicy()) {
+      case RunDefinition.NO_PRUNING ->
+          continues ? "Nothing more is pruned." : "The network is not pruned.";
+      case PruneFl.NAME -> "PruneFL removes single weights while they train.";
+      case UnitPruning.NAME ->
+          "Pruning removes whole neurons and channels"
+              + (pruning.getTargetCost() == null
+                  ? "."
+                  : ", until about %.0f %% of the network is left."
+                      .formatted(100 * pruning.getTargetCost()));
+      case Surgeon.NAME ->
+          "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
+              + " smaller and faster.";
+      default -> "The pruning policy is " + pruning.getPolicy() + ".";
+    };
+  }
+
+  /**
+   * Describes a definition by group: the most important settings, and those that differ from their
+   * defaults.
+   */
+  public static Map<String, String> description(TrainingRun run) {
+    Map<String, String> lines = new LinkedHashMap<>();
+    for (Setting setting : Settings.ALL) {
+      int dot = setting.key().indexOf('.');
+      String group = dot < 0 ? "run" : setting.key().substring(0, dot);
+      setting
+          .text(run)
+          .filter(text -> !text.equals(setting.fallback().apply(run)) || setting.isAlwaysShown())
+          .ifPresent(
+              text ->
+                  lines.merge(
+                      group,
+                      phrase(setting.key().substring(dot + 1), text),
+                      (before, more) -> before + ", " + more));
+    }
+    return lines;
+  }
+
+  private static String phrase(String key, String text) {
+    return switch (key) {
+      case "label" -> "predicts '" + text + "'";
+      case "cost" -> "cost model '" + text + "'";
+      case "columns", "trusted-keys" -> text.replaceFirst("^(\\d+) \\w+$", "$1 " + key);
+      case "file" -> "initial weights in " + text;
+      default -> key + " " + text;
+    };
+  }
+
+  /**
+   * The first setting that differs, such as {@code rounds 2, not 3}; empty if both define the same
+   * run.
+   */
+  public static Optional<String> difference(TrainingRun one, TrainingRun other) {
+    boolean isSameData =
+        RunDefinition.of(one, 0).dataSpec().equals(RunDefinition.of(other, 0).dataSpec());
+    // A run from before this setting must still be resumed by the command that has started it.
+    boolean takesAll = one.getTraining().getLongSums() == LongSums.TAKE;
+    return Settings.ALL.stream()
+        .filter(setting -> !takesAll || !setting.key().equals(Settings.LONG_SUMS))
+        .filter(setting -> !isSameData || !setting.key().startsWith("data."))
+        .filter(setting -> !isSame(setting.value(one), setting.value(other)))
+        .map(setting -> difference(setting, text(setting, one), text(setting, other)))
+        .findFirst();
+  }
+
+  private static String difference(Setting setting, String one, String other) {
+    return one.equals(other)
+        ? "another " + setting.key()
+        : setting.key() + " " + one + ", not " + other;
+  }
+
+  private static String text(Setting setting, TrainingRun run) {
+    return setting.text(run).orElse("none");
+  }
+
+  /** Two different groups count as the same here, because their own settings are compared, too. */
+  private static boolean isSame(Optional<Object> one, Optional<Object> other) {
+    return Objects.equals(one, other) || (isGroup(one) && isGroup(other));
+  }
+
+  private static boolean isGroup(Optional<Object> value) {
+    return value.filter(v -> v instanceof InitialPruning || v instanceof Privacy).isPresent();
+  }
+}

@@ -1,0 +1,191 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.learning.data.PiecewiseLinearEncoding;
+import io.coppice.learning.model.Mask;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.LogData;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.TestRecords;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.model.InitialMask;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.Rules;
+import io.coppice.schemas.Digests;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ModelDefinition;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What a run takes over from an earlier one, also for the twelfth time. */
+class ContinuationTest {
+
+  private static final EarlierRound FROM = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
+
+  private RunDefinition run;
+  private float[] parameters;
+  private Mask mask;
+
+  private static RunDraft draft(String settings) {
+    RunDraft draft = new RunDraft();
+    Stream.of(settings.split(" ")).filter(setting -> !setting.isEmpty()).forEach(draft::set);
+    return draft;
+  }
+
+  private TrainingRun first(String settings) {
+    run = RunDefinition.of(draft(settings).complete().build(), 0);
+    parameters = new float[run.layout().size()];
+    mask = Mask.full(run.layout());
+    return run.definition();
+  }
+
+  private TrainingRun next(String settings, String... classes) {
+    RunDraft draft = Continuation.settings(draft(settings), run, false);
+    TrainingRun next =
+        Continuation.network(draft, run, FROM, mask, List.of(classes)).complete().build();
+    parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
+    next.setModel(
+        ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
+    assertThat(Rules.fault(next)).isEmpty();
+    run = RunDefinition.of(next, 0);
+    mask = InitialMask.of(run, parameters, null, null);
+    return next;
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured pruning.policy=units pruning.target-cost=0.4",
+        "encoding.bits=0 pruning.policy=none training.learning-rate=0.05",
+        "model.network=logistic data.target.mean=3 data.target.deviation=2 pruning.policy=none",
+        "model.file=src/test/resources/gru.npz model.network=mlp pruning.policy=none",
+        "model.file=../learning/src/test/resources/onnx/nhwc_input.onnx pruning.policy=none training.learning-rate=0.05"
+      })
+  void twelfthRunIsDefinedLikeTheFirst(String settings) {
+    TrainingRun first = first(settings);
+    ModelDefinition second = next("").getModel();
+    IntStream.range(2, 12).forEach(_ -> next(""));
+
+    assertThat(run.definition().getModel()).isEqualTo(second);
+    assertThat(run.isComputable()).isEqualTo(ImportedNetwork.isComputable(first));
+    assertThat(mask.density()).as("active weights stay active, although they are 0").isOne();
+    assertThat(run.definition().getSeed()).isEqualTo(11);
+    assertThat(
+            SettingsText.difference(
+                first,
+                TrainingRun.newBuilder(run.definition())
+                    .setSeed(0)
+                    .setModel(first.getModel())
+                    .build()))
+        .isEmpty();
+  }
+
+  @Test
+  void stepsAreSmallUnlessThereIsMuchToLearn() {
+    assertThat(rates(first("pruning.policy=none"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next(""))).containsExactly(0.02, 0.01);
+    assertThat(rates(next("", "new-class"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next(""))).containsExactly(0.02, 0.01);
+    assertThat(rates(next("training.learning-rate=0.1"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next("pruning.density=0.3"))).containsExactly(0.1, 0.03);
+    assertThat(rates(next("pruning.policy=units"))).containsExactly(0.1, 0.03);
+  }
+
+  private static List<Double> rates(TrainingRun run) {
+    return List.of(run.getTraining().getLearningRate(), run.getTraining().getServerLearningRate());
+  }
+
+  @Test
+  void defaultsFollowWhatTheUserChanges() {
+    first("training.batch=30 training.server-learning-rate=0.01 pruning.density=0.3");
+    String changes = "rounds=20 training.server-optimiser=plain";
+    Mask pruned = TestRecords.firstUnits(run, 1);
+    mask = pruned;
+
+    assertThat(next(changes).getTraining())
+        .isEqualTo(draft(changes + " training.batch=30").complete().build().getTraining());
+    assertThat(run.definition().getPruning().getPolicy()).isEqualTo("none");
+    assertThat(mask).isEqualTo(pruned);
+  }
+
+  @Test
+  void keepsItsKnotsAlthoughNewDataSuggestOthers() {
+    DataSpec old = table(0, 1, 2);
+    run = RunDefinition.of(draft("model.network=tabular").preparing(old).complete().build(), 0);
+    RunDraft draft = Continuation.settings(draft("").preparing(table(5, 7, 9)), run, false);
+
+    RunDraft next = Continuation.network(draft, run, FROM, Mask.full(run.layout()), List.of("c"));
+
+    DataSpec spec = LogData.read(next.complete().build());
+    assertThat(spec.classes()).containsExactly("a", "b", "c");
+    assertThat(spec.columns()).isEqualTo(old.columns());
+  }
+
+  private static DataSpec table(double low, double middle, double high) {
+    PiecewiseLinearEncoding ramps =
+        new PiecewiseLinearEncoding(List.of(low, middle, high), List.of(0.75, 0.25), 0.5, true);
+    Feature age = new Feature.Number("age", middle, 1, OptionalDouble.empty(), Optional.of(ramps));
+    return DataSpec.ofTable(Optional.of("label"), List.of("a", "b"), List.of(age));
+  }
+
+  @Test
+  void coalitionNamesThePartners() {
+    first("pruning.policy=none");
+    TrainingRun earlier =
+        new Partners("a", "b", "c")
+            .makePrivate(TrainingRun.newBuilder(run.definition()), new TreeMap<>())
+            .build();
+
+    assertThatThrownBy(
+            Continuation.settings(draft(""), RunDefinition.of(earlier, 0), true)::complete)
+        .hasMessageContainingAll("needs privacy.partners", "needs agents.trusted-keys");
+  }
+
+  private double targetCost() {
+    return run.definition().getPruning().getTargetCost()
+        * UnitPruning.cost(run.architecture(), Mask.full(run.layout()));
+  }
+
+  /**
+   * Partners compute these weights, too. If the digest changes, older versions refuse to continue.
+   */
+  @Test
+  void growsTheSameOnEveryMachineAndKeepsItsCost() {
+    first("pruning.policy=units data.classes=[b,c]");
+    mask = TestRecords.firstUnits(run, 1);
+    double cost = UnitPruning.cost(run.architecture(), mask);
+
+    TrainingRun next = next("", "a", "b");
+
+    assertThat(next.getData().getClasses()).containsExactly("b", "c", "a");
+    assertThat(mask.keptPerLayer())
+        .containsExactly(3 * 25, 8 * 3 * 25, 37 * 8 * 25, 27 * 37, 3 * 27);
+    assertThat(targetCost()).isBetween(cost - 0.01, cost + 0.01);
+    assertThat(Digests.hex(ContentDigest.of(next.getModel()))).startsWith("f4556e90a74dde6a");
+  }
+
+  @Test
+  void refusesWhatTheWeightsWereNotTrainedFor() {
+    first("data.classes=[a,b,c]");
+    assertThatThrownBy(() -> next("data.classes=[b,a,c]")).hasMessageContaining("does not begin");
+    assertThatThrownBy(() -> next("data.label=other")).hasMessage("data.label differs");
+    assertThatThrownBy(() -> next("data.classes=[a,b]")).hasMessageContaining("does not begin");
+    assertThatThrownBy(() -> next("model.network=mlp")).hasMessageContaining("network differs");
+  }
+}

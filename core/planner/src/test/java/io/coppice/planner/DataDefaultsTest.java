@@ -1,0 +1,135 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Repository;
+import java.awt.image.BufferedImage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.IntStream;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class DataDefaultsTest {
+
+  @TempDir private Path directory;
+
+  private Dataset table(int rows) throws IOException {
+    String text = "size,work,label\n" + "1.5,home,a\n2.5,sea,b\n".repeat(rows / 2);
+    return Datasets.open(Files.writeString(directory.resolve("a.csv"), text), Split.TRAIN);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    // rows, of an agent, agents, batch, local steps, rounds, weight decay
+    "   120,     32,  3,  10, 20, 30, 0.03",
+    "   900,    240,  3,  20, 20, 30, 0.017",
+    "  1797,    143, 10,  20, 20, 50, 0.0083",
+    " 48000,   3840, 10,  50, 50, 50, 0.00031",
+    "900000,  72000, 10, 100, 50, 50, 0.000017",
+  })
+  void trainingFollowsFromTheSizeOfATable(
+      int rows, int ofAgent, String agents, String batch, String steps, String rounds, String decay)
+      throws IOException {
+    assertThat(TrainingDefaults.agents(rows, rows).value()).isEqualTo(agents);
+    assertThat(TrainingDefaults.of(new RunDraft(), table(10), rows, ofAgent))
+        .extracting(Choice::value)
+        .containsExactly("tabular", batch, steps, rounds, "false", decay);
+  }
+
+  @Test
+  void anAlgorithmWithoutANetworkKeepsItsOwnRounds() throws IOException {
+    RunDraft draft = new RunDraft().set("algorithm=statistics");
+
+    assertThat(TrainingDefaults.of(draft, table(10), 120, 32)).isEmpty();
+  }
+
+  private static RunDefinition definition(RunDraft draft, Dataset data) {
+    TrainingRun run =
+        DataDefaults.of(draft, data, data.spec())
+            .complete()
+            .setRunId("r")
+            .setCreatedAt(Instant.EPOCH)
+            .build();
+    return RunDefinition.of(run, 0);
+  }
+
+  @Test
+  void aVeryRareClassGivesAValidPrivateRun() throws IOException {
+    Dataset data = table(40);
+    DataSpec pooled = data.spec().with(List.of("a", "b"), List.of(0.998, 0.00167));
+    KeyPair key = Signatures.newKeyPair();
+    RunDraft draft = LocalPartners.join(new RunDraft().set("privacy=true"), _ -> key);
+    TrainingRun.Builder run = DataDefaults.of(draft, data, pooled).complete();
+    assertThat(run.getTraining().getClassWeights()).isTrue();
+    assertThat(run.getData().getShares()).containsExactly(0.998, 0.0101);
+    assertThat(DataDefaults.of(new RunDraft(), data, pooled).complete().getData().getShares())
+        .isEqualTo(pooled.shares());
+  }
+
+  @Test
+  void definitionDescribesTheTable() throws IOException {
+    Dataset data = table(40);
+    RunDefinition definition = definition(new RunDraft(), data);
+    assertThat(definition.dataSpec()).isEqualTo(data.spec());
+    assertThat(definition.fit(data).channels()).isEqualTo(4);
+  }
+
+  /** Scaled twice, its input would mean nothing to a trained network. */
+  @Test
+  void aNetworkThatScalesItsInputGetsPlainNumbers() throws IOException {
+    Path pipeline = Repository.file("core/learning/src/test/resources/onnx/scikit_pipeline.onnx");
+    Path file = directory.resolve("iris.csv");
+    Files.writeString(
+        file, "a,b,c,d,label\n" + "5.5,2,3.5,1.5,x\n6.5,3,4.5,1.25,y\n7.5,4,1.5,2.5,z\n".repeat(9));
+    Dataset data = Datasets.open(file, Split.TRAIN);
+    RunDraft draft = new RunDraft().set("model.file=" + pipeline);
+    Dataset fitted = definition(draft, data).fit(data);
+    float[] first = new float[4];
+    fitted.copySample(0, first, 0);
+    assertThat(first).containsExactly(5.5f, 2, 3.5f, 1.5f);
+    assertThat(fitted.notes()).isEmpty();
+  }
+
+  /** Readers scale published data. Own images in the same shape get their own scaling. */
+  @Test
+  void imagesAreStandardised() throws IOException {
+    for (String name : List.of("0", "1", "2", "3", "4", "5", "6", "7", "8", "9")) {
+      Path folder = Files.createDirectories(directory.resolve("photos").resolve(name));
+      BufferedImage image = new BufferedImage(32, 32, BufferedImage.TYPE_INT_RGB);
+      IntStream.range(0, 512).forEach(i -> image.setRGB(2 * i % 32, i / 16, 0x990000));
+      ImageIO.write(image, "png", folder.resolve("a.png").toFile());
+      ImageIO.write(image, "png", folder.resolve("b.png").toFile());
+    }
+    Dataset data = Datasets.open(directory.resolve("photos"), Split.TRAIN);
+    float[] first = new float[3 * 32 * 32];
+    definition(new RunDraft(), data).fit(data).copySample(0, first, 0);
+    assertThat(first).startsWith(1, -1);
+  }
+
+  @Test
+  void meansOfFewSamplesStayPrivate() throws IOException {
+    DataDefaults.checkCanPublish("--data", table(20));
+    Dataset few = table(18);
+    assertThatThrownBy(() -> DataDefaults.checkCanPublish("--data", few))
+        .isInstanceOf(UserError.class)
+        .hasMessageStartingWith("--data has 18 samples; with fewer than 20, the means");
+  }
+}

@@ -1,0 +1,251 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.model.ParameterLayout;
+import io.coppice.learning.model.ParameterTensor;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.onnx.MobileNet;
+import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.proto.GraphProto;
+import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.training.Predictor;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.relay.CachedFile;
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Repository;
+import java.awt.image.BufferedImage;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class PretrainedTest {
+
+  private static final Path RESNET =
+      Repository.file("core/learning/src/test/resources/onnx/resnet8.onnx");
+
+  @TempDir private Path directory;
+
+  private RunDraft suited(RunDraft draft, int side, int classes) throws IOException {
+    for (int c = 0; c < classes; c++) {
+      BufferedImage grey = new BufferedImage(side, side, BufferedImage.TYPE_BYTE_GRAY);
+      grey.setRGB(c, 0, -1);
+      Path folder = Files.createDirectories(directory.resolve("kind-" + (char) ('a' + c)));
+      ImageIO.write(grey, "png", folder.resolve("a.png").toFile());
+    }
+    Dataset data = DataDefaults.shaped(Datasets.open(directory, Split.TRAIN), draft);
+    return DataDefaults.of(draft, data, data.spec());
+  }
+
+  /** Tests download nothing, so they need the makers' file in the cache. */
+  private static RunDraft mobileNet(int classes) {
+    CachedFile makers = new CachedFile(MobileNet.ADDRESS, MobileNet.SHA256, System.getenv());
+    assumeTrue(makers.readCopy(makers.path()).isPresent());
+    return new RunDraft().set("model.file=" + makers.path()).set("model.classes=" + classes);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+      64 | seed=1                        | true
+      28 | seed=1                        | false
+      28 | model.network=mobilenet       | true
+      64 | model.network=lenet5          | false
+      64 | data.pictures.size=[128, 160] | true
+      64 | data.pictures.size=[28, 28]   | false
+      64 | model.input=[1, 64, 64]       | false
+      """)
+  void mobileNetIsTheDefaultForPhotos(int side, String setting, boolean isTaken)
+      throws IOException {
+    assertThat(suited(new RunDraft().set(setting), side, 2).hasNewHead()).isEqualTo(isTaken);
+  }
+
+  @Test
+  void lenetGetsSmallPhotos() throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.network=lenet5"), 200, 2);
+
+    assertThat(draft.complete().getArchitecture().getInputShape()).containsExactly(1, 32, 32);
+  }
+
+  @Test
+  void aFileWithOtherClassesGetsANewHead() throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, 3);
+
+    TrainingRun run = draft.complete().build();
+
+    assertThat(run.getArchitecture().getClasses()).isEqualTo(3);
+    assertThat(run.getData().getMeans()).isEqualTo(PixelScaling.IMAGENET.means());
+    assertThat(draft.weights(run).apply(1)).isNotEmpty();
+    assertThat(draft.aboutNetwork().orElseThrow()).contains("is replaced by a new head for 3");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"127.5, 255", "0.5, 1"})
+  void aFileThatDividesItsInputGetsPixelsInItsRange(float divisor, int white, @TempDir Path other)
+      throws IOException {
+    ModelProto.Builder model = ModelProto.parseFrom(Files.readAllBytes(RESNET)).toBuilder();
+    GraphProto.Builder graph = model.getGraphBuilder();
+    graph.addInitializerBuilder().setName("divisor").setDataType(1).addFloatData(divisor);
+    graph
+        .addNodeBuilder(0)
+        .setOpType("Div")
+        .addInput("raw")
+        .addInput("divisor")
+        .addOutput(graph.getInput(0).getName());
+    graph.getInputBuilder(0).setName("raw");
+    Path file = Files.write(other.resolve("keras.onnx"), model.build().toByteArray());
+
+    RunDraft draft = suited(new RunDraft().set("model.file=" + file), 64, 3);
+
+    float[] pixels = {1, 1, 1};
+    draft.data().scaling().apply(pixels, 0, 1);
+    assertThat(pixels[2]).isCloseTo(white, within(1e-3f));
+    assertThat(draft.aboutNetwork().orElseThrow()).contains("from 0 to " + white + "; data.means");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "training.learning-rate=0.1, takes no gradient steps",
+    "rounds=50, solve needs 1",
+    "pruning.policy=prunefl, must be surgeon or none"
+  })
+  void aNewHeadIsSolvedAndNotTrained(String setting, String sentence) throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, 3);
+    assertThat(draft.complete().getAlgorithm()).isEqualTo("solve");
+    assertThat(draft.aboutNetwork().orElseThrow()).contains("can cut the inputs of 0 of");
+
+    assertThatThrownBy(draft.set(setting)::complete)
+        .hasMessageContainingAll(sentence, "--model lenet5");
+  }
+
+  @Test
+  void gradientStepsNeverReachASolvedHead() throws IOException {
+    RunDefinition first =
+        RunDefinition.of(
+            suited(new RunDraft().set("model.file=" + RESNET), 64, 3).complete().build(), 0);
+    Path exported = directory.resolve("solved.onnx");
+    OnnxFile.write(
+        new TrainedModel(
+            "first",
+            0,
+            0,
+            first.architecture(),
+            first.loss(),
+            first.dataSpec(),
+            Mask.full(first.layout()),
+            first.initialParameters(),
+            "",
+            List.of()),
+        "test",
+        exported);
+    RunDraft ofFile = DataDefaults.ofModel(new RunDraft().set("model.file=" + exported));
+
+    assertThat(ofFile.complete().getAlgorithm()).isEqualTo("solve");
+    assertThatThrownBy(ofFile.set("algorithm=fedavg")::complete).hasMessageContaining("would ruin");
+    assertThat(Continuation.settings(new RunDraft(), first, false).solves()).isTrue();
+    assertThatThrownBy(
+            () -> Continuation.settings(new RunDraft().set("algorithm=fedavg"), first, false))
+        .hasMessageContaining("would ruin");
+  }
+
+  @Test
+  void aNewHeadGrowsInASeries() throws IOException {
+    RunDefinition first =
+        RunDefinition.of(
+            suited(new RunDraft().set("model.file=" + RESNET), 64, 3).complete().build(), 0);
+    EarlierRound from = new EarlierRound("first", 0, ByteBuffer.allocate(32));
+
+    RunDraft next =
+        Continuation.network(
+            Continuation.settings(new RunDraft(), first, false),
+            first,
+            from,
+            Mask.full(first.layout()),
+            List.of("new"));
+
+    assertThat(next.hasNewHead()).isFalse();
+    assertThat(RunDefinition.architecture(next.complete().build()).classes()).isEqualTo(4);
+  }
+
+  @Test
+  void aFileWithTheseClassesKeepsHeadAndPixels() throws IOException {
+    int classes = OnnxNetwork.read(RESNET).architecture().classes();
+
+    RunDraft draft = suited(new RunDraft().set("model.file=" + RESNET), 64, classes);
+
+    assertThat(draft.hasNewHead()).isFalse();
+    assertThat(draft.complete().getData().getMeans()).containsOnly(0.0);
+  }
+
+  @Test
+  void aCheckNeedsNoWeights() throws IOException {
+    RunDraft draft = suited(new RunDraft().set("model.file=missing.tflite").onlyChecked(), 64, 2);
+
+    assertThat(draft.complete().getArchitecture().getInputShape()).containsExactly(3, 96, 96);
+  }
+
+  @Test
+  void otherTensorFlowFilesAreRefused() throws IOException {
+    Path other = Files.writeString(directory.resolve("other.tflite"), "TFL3");
+    RunDraft draft = new RunDraft().set("model.file=" + other).set("model.classes=2");
+
+    assertThatThrownBy(draft::complete)
+        .isInstanceOf(UserError.class)
+        .hasMessageContaining("not a copy of https://");
+  }
+
+  /** The values are those of ONNX Runtime 1.24, from an independent conversion. */
+  @Test
+  void conversionGivesTheKnownFeatures() {
+    OnnxNetwork network = Pretrained.network(mobileNet(256));
+    float[] parameters = network.parameters();
+    ParameterLayout layout = network.stack().layout();
+    ParameterTensor head = layout.prunable().getLast();
+    IntStream.range(0, head.size())
+        .forEach(i -> parameters[head.offset() + i] = i % 257 == 0 ? 1 : 0);
+    float[] input = new float[MobileNet.USUAL_INPUT.size()];
+    IntStream.range(0, input.length).forEach(i -> input[i] = i % 251 / 250f);
+
+    try (Predictor predictor =
+        new Predictor(
+            network.architecture(),
+            Loss.SOFTMAX_CROSS_ENTROPY,
+            parameters,
+            Mask.full(layout),
+            1,
+            KernelPolicy.USUAL)) {
+      predictor.read(input);
+      predictor.compute();
+
+      double[] features = IntStream.range(0, 256).mapToDouble(f -> predictor.logit(0, f)).toArray();
+      assertThat(features)
+          .startsWith(
+              new double[] {0.53236, 1.89317, 0.74562, 0.24073, 0.33977, 0.02166}, within(1e-4));
+      assertThat(Arrays.stream(features).sum()).isCloseTo(150.909, within(2e-3));
+    }
+  }
+}

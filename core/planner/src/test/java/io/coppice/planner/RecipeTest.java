@@ -1,0 +1,103 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.model.Mask;
+import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.Signatures;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPair;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** If a default counted as a deviation, owners would be asked about every honest run. */
+class RecipeTest {
+
+  private static final KeyPair KEY = Signatures.newKeyPair();
+
+  private static RunDraft given() {
+    return new RunDraft().set("privacy=true").set("agents.expected=3");
+  }
+
+  private static RunDefinition define(RunDraft draft) {
+    return RunDefinition.of(LocalPartners.join(draft, _ -> KEY).complete().build(), 0);
+  }
+
+  private static void assertNoDeviation(RunDraft draft) {
+    RunDefinition run = define(draft);
+    assertThat(Recipe.deviations(run)).isEmpty();
+    EarlierRound from = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
+    for (List<String> added : List.of(List.<String>of(), List.of("new-class"))) {
+      if (added.isEmpty() || run.dataSpec().target().isEmpty()) {
+        RunDraft next = Continuation.settings(given(), run, true);
+        assertThat(
+                Recipe.deviations(
+                    define(Continuation.network(next, run, from, Mask.full(run.layout()), added))))
+            .isEmpty();
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, ''", "3, ''", "8, ''", "12, ''", "400, predict: number", "2, window: 4"})
+  void theDefaultsForATableOfAnySizeAreNone(int labels, String options, @TempDir Path directory)
+      throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), options);
+    Stream<String> rows =
+        IntStream.range(0, 400)
+            .mapToObj(
+                i ->
+                    "%d.5,%s,%d"
+                        .formatted(37 * i % 101, "xyz".charAt(i % 3), i * i % 401 % labels));
+    Path table =
+        Files.write(
+            directory.resolve("t.csv"), Stream.concat(Stream.of("a,b,label"), rows).toList());
+    Dataset data = Datasets.open(table, Split.TRAIN).labelled();
+    for (int ofAgent : new int[] {50, 150, 999, 3000, 19_999, 1_000_000}) {
+      RunDraft draft = DataDefaults.of(given(), data, data.proposal().spec());
+      for (Choice choice : TrainingDefaults.of(draft, data, 3 * ofAgent, ofAgent)) {
+        draft = draft.orElse(choice.key(), choice.value());
+      }
+      assertNoDeviation(draft);
+    }
+  }
+
+  @Test
+  void theDefaultsForImagesAreNone() {
+    assertNoDeviation(given());
+    assertNoDeviation(given().set("model.input=[3,32,32]"));
+    assertThat(Recipe.deviations(define(given().set("model.network=mlp"))))
+        .containsExactly("model.network mlp");
+  }
+
+  @Test
+  void theOperatorCannotWidenTheFirstLayerThroughTheData() {
+    RunDraft linear = given().set("model.network=mlp");
+    assertNoDeviation(linear.set("model.input=[1,8,8]"));
+    assertThat(
+            Recipe.deviations(
+                define(given().set("model.network=mlp").set("model.input=[3,8,512]"))))
+        .containsExactly("model.network mlp");
+
+    String column =
+        "data.columns=[{name: age, kind: number, ramps: {knots: %s, means: %s, deviation: 9}}]"
+            .formatted(
+                IntStream.rangeClosed(0, 100).boxed().toList(), Collections.nCopies(100, 0.5));
+    assertThat(Recipe.deviations(define(given().set("data.classes=[a, b]").set(column))))
+        .contains("data.columns with 100 ramps");
+  }
+}

@@ -1,0 +1,192 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.LocalTrainer;
+import io.coppice.learning.training.LocalUpdate;
+import io.coppice.learning.training.Predictor;
+import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Trains on made-up tables, with the definition that Coppice proposes. */
+class TableTrainingTest {
+  private final Random random = new Random(1);
+  @TempDir private Path directory;
+
+  private Dataset table(int rows, IntFunction<String> row) throws IOException {
+    Stream<String> lines =
+        IntStream.range(0, rows).mapToObj(i -> random.nextGaussian() + "," + row.apply(i));
+    return Datasets.open(
+        Files.write(
+            directory.resolve("a.csv"),
+            Stream.concat(Stream.of("jitter,x,target"), lines).toList()),
+        Split.TRAIN);
+  }
+
+  private static RunDefinition define(Dataset data, RunDraft given) {
+    RunDraft draft = DataDefaults.of(given, data, data.spec());
+    for (Choice choice : TrainingDefaults.of(new RunDraft(), data, data.size(), data.size())) {
+      draft =
+          TrainingDefaults.isOpen(choice, given)
+              ? draft.orElse(choice.key(), choice.value())
+              : draft;
+    }
+    return RunDefinition.of(draft.complete().build(), 0);
+  }
+
+  private static float[] train(RunDefinition run, Dataset data) {
+    int steps = run.definition().getTraining().getLocalSteps();
+    int batch = run.definition().getTraining().getBatchSize();
+    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
+    BatchSequence batches = new BatchSequence(data.size(), 0, "a");
+    Dataset fitted = run.fit(data);
+    Mask all = Mask.full(run.layout());
+    float[] model = run.initialParameters();
+    for (int r = 0; r <= run.lastRound(); r++) {
+      LocalUpdate update =
+          trainer.train(
+              fitted,
+              batches.indices(r, steps, batch),
+              steps,
+              model,
+              all,
+              run.learningRate(r),
+              null);
+      all.scatterAdd(update.decayed(model, all, run.weightDecay(r)).activeDelta(), model);
+    }
+    return model;
+  }
+
+  private static Evaluation test(RunDefinition run, float[] model, Dataset data) {
+    try (Evaluator evaluator = run.evaluator()) {
+      return evaluator.evaluate(model, Mask.full(run.layout()), run.fit(data));
+    }
+  }
+
+  /** Ten huge values are too many to count as wild. */
+  @ParameterizedTest
+  @CsvSource({"100, 1", "400, 1", "1200, 10"})
+  void hugeValuesLeaveAColumnUseful(int rows, int huge) throws IOException {
+    IntFunction<String> row =
+        i ->
+            i % 2 == 0 ? random.nextInt(20, 200) + ",normal" : random.nextInt(300, 900) + ",attack";
+    Dataset data = table(rows, i -> i < huge ? "400000000,attack" : row.apply(i));
+    RunDefinition run = define(data, new RunDraft());
+
+    assertThat(test(run, train(run, data), table(200, row)).accuracy()).isGreaterThan(0.95);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"80, false", "1200, false", "80, true"})
+  void theDefinitionOfANarrowPartnerLetsOthersTrain(int rows, boolean isByHand) throws IOException {
+    Dataset first = table(rows, _ -> random.nextGaussian(20, 0.5) + "," + random.nextGaussian());
+    Dataset other =
+        table(rows, _ -> random.nextGaussian(200, 20) + "," + random.nextGaussian(5, 1));
+    String columns = "data.columns=[{kind: number, name: x, mean: 20, deviation: 0.5}]";
+    RunDefinition run = define(first, isByHand ? new RunDraft().set(columns) : new RunDraft());
+
+    assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
+    assertThat(run.fit(other).notes()).anyMatch(note -> note.matches("Warning: .*: x \\(.*"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"softmax", "bce"})
+  void classWeightsChangeNeitherProbabilitiesNorAnswers(String loss) throws IOException {
+    // Every fifth person smokes. Of these, 40 % are ill, and 5 % of the others.
+    Dataset data =
+        table(
+            2000,
+            i ->
+                (i % 5 == 0 ? "smokes," : "never,")
+                    + (i / 5 % 20 < (i % 5 == 0 ? 8 : 1) ? "ill" : "fine"));
+    RunDefinition run = define(data, new RunDraft().set("model.loss=" + loss));
+    float[] model = train(run, data);
+
+    try (Predictor predictor =
+        new Predictor(
+                run.architecture(),
+                run.loss(),
+                model,
+                Mask.full(run.layout()),
+                100,
+                KernelPolicy.USUAL)
+            .calibrated(run.logitOffsets())) {
+      predictor.read(
+          run.fit(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
+      predictor.compute();
+      assertThat(IntStream.range(0, 100).mapToDouble(i -> predictor.probability(i, 1)).sum())
+          .isBetween(35.0, 45.0);
+      assertThat(IntStream.range(0, 100).map(predictor::favoured).sum()).isGreaterThan(90);
+      assertThat(IntStream.range(0, 100).map(predictor::predicted).sum()).isZero();
+    }
+    assertThat(test(run, model, data).accuracy()).as("always fine").isEqualTo(0.88);
+    assertThat(test(run, model, data).meanLoss()).as("the entropy").isCloseTo(0.293, within(0.01));
+  }
+
+  @Test
+  void weightDecayDoesNotEraseManyClasses() throws IOException {
+    Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
+    RunDefinition run = define(data, new RunDraft().set("rounds=60"));
+
+    assertThat(test(run, train(run, data), data).accuracy()).isGreaterThan(0.9);
+  }
+
+  /** Otherwise the gain from the other partners would look larger than it is. */
+  @Test
+  void aPartnerAloneLearnsManyClassesToo() throws IOException {
+    Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
+    RunDefinition run = define(data, new RunDraft());
+    Datasets.Parts parts = Datasets.holdOut(run.fit(data));
+
+    float[] alone =
+        run.soloTrainer(run.initialParameters(), () -> {})
+            .search(parts.train(), parts.test(), run.learningRate(0))
+            .model();
+
+    assertThat(test(run, alone, data).accuracy()).isGreaterThan(0.9);
+  }
+
+  /** Partners of earlier versions can take part in such a run. */
+  @Test
+  void anotherNetworkGetsNeitherRampsNorDecay() throws IOException {
+    RunDefinition run =
+        define(table(200, i -> i + ".5," + i % 2), new RunDraft().set("model.network=mlp"));
+
+    assertThat(run.dataSpec().inputs()).isEqualTo(2);
+    assertThat(run.weightDecay(0)).isZero();
+  }
+
+  @Test
+  void onlyWeightsDecayAndAtMostByATenth() throws IOException {
+    RunDraft draft = new RunDraft().set("model.network=logistic").set("training.weight-decay=1");
+    RunDefinition run = define(table(20, i -> i + ".5," + i % 2), draft);
+    LocalUpdate none = new LocalUpdate(new float[6], 0, 1);
+
+    assertThat(
+            none.decayed(
+                    new float[] {10, 20, -10, 5, 7, 7}, Mask.full(run.layout()), run.weightDecay(0))
+                .activeDelta())
+        .containsExactly(-1, -2, 1, -0.5f, 0, 0);
+  }
+}

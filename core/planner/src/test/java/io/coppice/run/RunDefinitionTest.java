@@ -1,0 +1,176 @@
+package io.coppice.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Loss;
+import io.coppice.learning.pruning.CostModel;
+import io.coppice.learning.pruning.DecisionRounds;
+import io.coppice.planner.RunDraft;
+import io.coppice.schemas.Architecture;
+import io.coppice.schemas.CostCoefficients;
+import io.coppice.schemas.CostProfile;
+import io.coppice.schemas.DataDefinition;
+import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.ImportanceRounds;
+import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.Regrow;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.TrainingRun;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class RunDefinitionTest {
+
+  private final RunDefinition run = TestRecords.run(Regrow.ZERO);
+
+  @Test
+  void evaluatesEverySecondRoundAndTheLast() {
+    assertThat(IntStream.range(-2, 10).filter(run::isEvaluated)).containsExactly(0, 2, 4, 6, 8, 9);
+  }
+
+  @Test
+  void initialPruningIsTheRoundBeforeTheFirst() {
+    assertThat(run.firstRound()).isZero();
+    TrainingRun pruned =
+        TestRecords.definition(Regrow.ZERO)
+            .setInitialPruning(new InitialPruning(10, 5, 1, 1, 0.1, 0.1, 5, 1000L))
+            .build();
+    assertThat(RunDefinition.of(pruned, 0).firstRound()).isEqualTo(-1);
+  }
+
+  @Test
+  void learningRateDecaysFromRoundToRound() {
+    assertThat(run.learningRate(-1)).isEqualTo(0.1);
+    assertThat(run.learningRate(0)).isEqualTo(0.1);
+    assertThat(run.learningRate(2)).isCloseTo(0.025, within(1e-15));
+  }
+
+  @Test
+  void derivesValuesFromTheRecord() {
+    assertThat(run.id()).isEqualTo("run");
+    assertThat(run.since()).isEqualTo(42);
+    assertThat(run.lastRound()).isEqualTo(9);
+    assertThat(run.samplesPerRound()).isEqualTo(100);
+    assertThat(run.shards().valuesPerShard()).isEqualTo(9000);
+    assertThat(run.loss()).isEqualTo(Loss.BCE_WITH_LOGITS);
+    assertThat(run.decisions()).isEqualTo(new DecisionRounds(4, 4, 9));
+    assertThat(run.upload()).isEqualTo(DecisionUpload.IMPORTANCE);
+    assertThat(run.cost().roundSeconds(new int[] {1, 10, 100})).isEqualTo(1 + 5 + 10 * 6 + 100 * 7);
+  }
+
+  @Test
+  void definitionsSayHowImagesAreScaled() {
+    TrainingRun own =
+        new RunDraft()
+            .set("model.input=[3, 32, 32]")
+            .complete()
+            .setCreatedAt(Instant.EPOCH)
+            .build();
+    assertThat(RunDefinition.of(own, 0).dataSpec().scaling()).isEqualTo(PixelScaling.none(3));
+  }
+
+  @Test
+  void rareClassesWeighMoreInTraining() {
+    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
+    definition.setData(
+        DataDefinition.newBuilder()
+            .setClasses(List.of("0", "2", "1"))
+            .setFeatures(List.of())
+            .setMeans(List.of())
+            .setDeviations(List.of())
+            .setShares(List.of(0.64, 0.32, 0.04))
+            .build());
+    Dataset samples =
+        Dataset.ofBytes(new Dataset.Shape(1, 4, 4, 3), new byte[48], new int[] {0, 1, 2});
+    Dataset plain = RunDefinition.of(definition.build(), 0).fit(samples);
+    assertThat(plain.weight(2)).isEqualTo(1);
+
+    definition.getTraining().setClassWeights(true);
+    Dataset weighted = RunDefinition.of(definition.build(), 0).fit(samples);
+    assertThat(weighted.weight(1) / weighted.weight(0)).isCloseTo(4, within(1e-5f));
+    assertThat(0.64 * weighted.weight(0) + 0.32 * weighted.weight(2) + 0.04 * weighted.weight(1))
+        .isCloseTo(1, within(1e-6));
+  }
+
+  @Test
+  void policyMaySetTheSchedule() {
+    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
+    definition.getPruning().setDecisions(new DecisionSchedule(3, 2, 6, DecisionUpload.GRADIENT));
+    RunDefinition scheduled = RunDefinition.of(definition.build(), 0);
+    assertThat(IntStream.range(-1, 10).filter(scheduled::newMaskAfter).boxed())
+        .containsExactly(-1, 3, 5);
+    assertThat(scheduled.upload()).isEqualTo(DecisionUpload.GRADIENT);
+    assertThat(scheduled.accumulatesImportance()).isFalse();
+  }
+
+  @Test
+  void initialWeightsMayHaveTheirOwnSeed() {
+    TrainingRun.Builder definition = TestRecords.definition(Regrow.ZERO);
+    float[] usual = RunDefinition.of(definition.build(), 0).initialParameters();
+    float[] other = RunDefinition.of(definition.setInitialSeed(2L).build(), 0).initialParameters();
+    float[] same = RunDefinition.of(definition.setInitialSeed(1L).build(), 0).initialParameters();
+    assertThat(same).isEqualTo(usual);
+    assertThat(other).isNotEqualTo(usual);
+  }
+
+  @Test
+  void costOfTheMaskWins() {
+    MaskPublished mask = TestRecords.published(1, 3, Mask.full(run.layout()));
+    assertThat(run.cost(mask).name()).isEqualTo("test");
+    mask.setCost(new CostCoefficients("measured", 9.0, 8.0, List.of(7.0, 6.0, 5.0), 1.0));
+    assertThat(run.cost(mask).name()).isEqualTo("measured");
+    assertThat(run.cost(mask).roundSeconds(new int[] {1, 10, 100}))
+        .isEqualTo(9 + 15 + 10 * 14 + 100 * 13);
+  }
+
+  @Test
+  void linkTimeDependsOnTheBytes() {
+    TrainingRun.Builder halved = TestRecords.definition(Regrow.ZERO);
+    halved.getEncoding().setDelta(TensorEncoding.BFLOAT16);
+    CostModel cost =
+        RunDefinition.of(halved.build(), 0)
+            .cost("agent", new CostProfile(1.5, List.of(1.0, 2.0, 3.0), 1000.0));
+    assertThat(cost.fixedSeconds()).isEqualTo(1.5);
+    assertThat(cost.communicationSecondsPerWeight()).isEqualTo(6e-3);
+    assertThat(cost.computationSecondsPerWeight()).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void accumulatesImportanceIfPolicyAndRunNeedIt() {
+    assertThat(run.accumulatesImportance()).isTrue();
+    TrainingRun.Builder lastRound = TestRecords.definition(Regrow.ZERO);
+    lastRound.getPruning().setImportance(ImportanceRounds.LAST_ROUND);
+    assertThat(RunDefinition.of(lastRound.build(), 0).accumulatesImportance()).isFalse();
+    TrainingRun.Builder unpruned = TestRecords.definition(Regrow.ZERO);
+    unpruned.getPruning().setPolicy(RunDefinition.NO_PRUNING);
+    assertThat(RunDefinition.of(unpruned.build(), 0).accumulatesImportance()).isFalse();
+  }
+
+  @Test
+  void measuresTheFleetOnlyOnRequest() {
+    assertThat(run.fleetQuantile()).isEmpty();
+    TrainingRun.Builder measured = TestRecords.definition(Regrow.ZERO);
+    measured.getCost().setFleetQuantile(0.9);
+    assertThat(RunDefinition.of(measured.build(), 0).fleetQuantile()).hasValue(0.9);
+  }
+
+  @Test
+  void rejectsUnknownNetworks() {
+    TrainingRun unknown =
+        TestRecords.definition(Regrow.ZERO)
+            .setArchitecture(new Architecture("resnet", List.of(1, 4, 4), 3))
+            .build();
+    assertThatThrownBy(() -> RunDefinition.of(unknown, 0))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("resnet");
+  }
+}

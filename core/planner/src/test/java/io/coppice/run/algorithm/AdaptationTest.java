@@ -1,0 +1,220 @@
+package io.coppice.run.algorithm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.learning.data.BatchSequence;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.partition.Partitioners;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.LocalTrainer;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.planner.Continuation;
+import io.coppice.planner.RunDraft;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.model.InitialMask;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.RoundOutcome;
+import io.coppice.run.policy.UnitPruning;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Repository;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+
+/**
+ * Measures what new units are worth, for docs/series.md. Trains as agents do, but without a log.
+ */
+@EnabledIfSystemProperty(named = "coppice.measure", matches = "true")
+class AdaptationTest {
+
+  private static final int AGENTS = 5;
+  private static final int SEEDS = 4;
+  private static final int SIDE = 28;
+  private static final String SETTINGS =
+      System.getProperty("coppice.settings", "model.input=1x14x14,training.local-steps=5");
+
+  private record Trained(RunDefinition run, RunModel model, double accuracy, double cost) {}
+
+  private final Datasets.Parts mnist =
+      Datasets.parts(Repository.file("data/mnist"), Optional.empty());
+
+  @Test
+  void threeClassesBecomeTen() {
+    UnaryOperator<Dataset> three =
+        all -> all.subset(IntStream.range(0, all.size()).filter(i -> all.label(i) < 3).toArray());
+    assertThat(gain(3, three, all -> all)).isGreaterThanOrEqualTo(0.05);
+  }
+
+  @Test
+  void digitsAreTurned() {
+    assertThat(gain(10, all -> all, all -> turned(all, 45))).isGreaterThanOrEqualTo(-0.01);
+  }
+
+  @Test
+  void twelveMonthsKeepTheCost() {
+    Trained first = first(0, 10, all -> all);
+    Trained last = first;
+    for (int month = 1; month <= 12; month++) {
+      int degrees = 15 * month;
+      last = next(last, "units", all -> turned(all, degrees));
+      System.out.printf(
+          "month %d: accuracy %.4f, cost %.2f%n", month, last.accuracy, last.cost / first.cost);
+      assertThat(last.cost).isLessThanOrEqualTo(first.cost);
+    }
+    assertThat(last.accuracy).isGreaterThan(first.accuracy - 0.01);
+  }
+
+  private double gain(int classes, UnaryOperator<Dataset> before, UnaryOperator<Dataset> after) {
+    return IntStream.range(0, SEEDS)
+        .parallel()
+        .mapToDouble(
+            seed -> {
+              Trained first = first(seed, classes, before);
+              Trained fixed = next(first, "none", after);
+              Trained grown = next(first, "units", after);
+              System.out.printf(
+                  "seed %d: %.4f without new units, %.4f with them at %.2f of the cost%n",
+                  seed, fixed.accuracy, grown.accuracy, grown.cost / fixed.cost);
+              return grown.accuracy - fixed.accuracy;
+            })
+        .average()
+        .orElseThrow();
+  }
+
+  private Trained first(int seed, int classes, UnaryOperator<Dataset> world) {
+    RunDraft draft =
+        new RunDraft()
+            .set("rounds=60")
+            .set("pruning.policy=units")
+            .set("seed=" + seed)
+            .set("model.classes=" + classes);
+    Stream.of(SETTINGS.split(",")).forEach(draft::set);
+    RunDefinition run = RunDefinition.of(draft.complete().build(), 0);
+    return train(run, run.initialParameters(), world);
+  }
+
+  private Trained next(Trained earlier, String policy, UnaryOperator<Dataset> world) {
+    EarlierRound from = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
+    RunDraft draft =
+        Continuation.settings(
+            new RunDraft().set("rounds=40").set("pruning.policy=" + policy), earlier.run, false);
+    draft.set("training.learning-rate=0.1"); // the same steps with and without new units
+    TrainingRun run =
+        Continuation.network(
+                draft, earlier.run, from, earlier.model.mask(), DataSpec.numbered(10).classes())
+            .complete()
+            .build();
+    float[] parameters = ContinuedModel.parameters(earlier.run, earlier.model, run);
+    run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> parameters));
+    return train(RunDefinition.of(run, 0), parameters, world);
+  }
+
+  private Trained train(RunDefinition run, float[] parameters, UnaryOperator<Dataset> world) {
+    Dataset data = shrunk(world.apply(mnist.train()), run);
+    long seed = run.definition().getSeed();
+    int steps = run.definition().getTraining().getLocalSteps();
+    int batch = run.definition().getTraining().getBatchSize();
+    int[][] parts = Partitioners.parse("dirichlet:0.5").split(data, AGENTS, seed);
+    Decider decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
+    Optimiser optimiser = new Optimiser(run);
+    Mask mask = InitialMask.of(run, parameters, null, null);
+    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
+    try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
+      for (int round = 0; round <= run.lastRound(); round++) {
+        float[] mean = new float[mask.activeParameters()];
+        for (int agent = 0; agent < AGENTS; agent++) {
+          int[] samples =
+              new BatchSequence(parts[agent].length, seed, "agent-" + agent)
+                  .indices(round, steps, batch);
+          float[] delta =
+              trainer
+                  .train(
+                      data.subset(parts[agent]),
+                      samples,
+                      steps,
+                      parameters,
+                      mask,
+                      run.learningRate(round),
+                      null)
+                  .activeDelta();
+          IntStream.range(0, mean.length).forEach(i -> mean[i] += delta[i] / AGENTS);
+        }
+        float[] before = parameters.clone();
+        float[] delta = new float[before.length];
+        optimiser.use(mask);
+        mask.scatterAdd(mean, delta);
+        optimiser.step(mean);
+        mask.scatterAdd(mean, parameters);
+        if (run.newMaskAfter(round)) {
+          mask =
+              decider
+                  .decide(
+                      new RoundOutcome(
+                          run,
+                          run.cost(),
+                          round,
+                          mask,
+                          before,
+                          delta,
+                          parameters,
+                          null,
+                          Optional.empty()))
+                  .mask();
+        }
+      }
+      double accuracy =
+          evaluator.evaluate(parameters, mask, shrunk(world.apply(mnist.test()), run)).accuracy();
+      return new Trained(
+          run,
+          new RunModel(0, null, mask, parameters),
+          accuracy,
+          UnitPruning.cost(run.architecture(), mask));
+    }
+  }
+
+  /** As large as the run takes them. */
+  private static Dataset shrunk(Dataset data, RunDefinition run) {
+    int side = run.architecture().width();
+    int factor = SIDE / side;
+    float[][] images = new float[data.size()][side * side];
+    float[] image = new float[SIDE * SIDE];
+    for (int s = 0; s < images.length; s++) {
+      data.copySample(s, image, 0);
+      for (int i = 0; i < image.length; i++) {
+        images[s][i / SIDE / factor * side + i % SIDE / factor] += image[i] / factor / factor;
+      }
+    }
+    int[] labels = IntStream.range(0, data.size()).map(data::label).toArray();
+    return run.fit(Dataset.ofFloats(new Dataset.Shape(1, side, side, 10), images, labels));
+  }
+
+  private static Dataset turned(Dataset data, int degrees) {
+    float[][] images = new float[data.size()][SIDE * SIDE];
+    float[] image = new float[SIDE * SIDE];
+    double middle = (SIDE - 1) / 2.0;
+    double sin = Math.sin(Math.toRadians(degrees));
+    double cos = Math.cos(Math.toRadians(degrees));
+    for (int s = 0; s < images.length; s++) {
+      data.copySample(s, image, 0);
+      for (int i = 0; i < image.length; i++) {
+        double x = i % SIDE - middle;
+        double y = Math.floorDiv(i, SIDE) - middle;
+        int column = Math.clamp(Math.round(middle + cos * x - sin * y), 0, SIDE - 1);
+        int row = Math.clamp(Math.round(middle + sin * x + cos * y), 0, SIDE - 1);
+        images[s][i] = image[row * SIDE + column];
+      }
+    }
+    return Dataset.ofFloats(
+        data.shape(), images, IntStream.range(0, data.size()).map(data::label).toArray());
+  }
+}

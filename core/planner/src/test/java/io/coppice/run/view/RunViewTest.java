@@ -1,0 +1,466 @@
+package io.coppice.run.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.entry;
+
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.pruning.Growth;
+import io.coppice.learning.training.ClassMetrics;
+import io.coppice.learning.training.Evaluation;
+import io.coppice.learning.training.NumberMetrics;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.TestRecords;
+import io.coppice.planner.Continuation;
+import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.log.LogReader.Entry;
+import io.coppice.run.model.ContinuedModel;
+import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.AgentAccepted;
+import io.coppice.schemas.AgentPresent;
+import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.Architecture;
+import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.DataDefinition;
+import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.InMemoryRegistry;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.Loss;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RecordSerde;
+import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.RunAccepted;
+import io.coppice.schemas.SignatureRule;
+import io.coppice.schemas.Signatures;
+import io.coppice.schemas.SumSkipped;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
+import io.coppice.testing.Definitions;
+import java.nio.ByteBuffer;
+import java.security.KeyPair;
+import java.security.PrivateKey;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.TreeMap;
+import org.apache.avro.specific.SpecificRecord;
+import org.junit.jupiter.api.Test;
+
+class RunViewTest {
+
+  private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
+
+  @Test
+  void namesAgentsThatStayAwayUntilTheyJoin() {
+    KeyPair keys = Signatures.newKeyPair();
+    ByteBuffer key = Signatures.encode(keys.getPublic());
+    RunDefinition run =
+        RunDefinition.of(
+            Definitions.run("run").setTrustedKeys(List.of(Definitions.trusted("a", key))).build(),
+            42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    stayAway(view, run, Signatures.newKeyPair());
+    assertThat(RunStatus.of(view).missing())
+        .as("somebody else said that it is absent")
+        .containsExactly(entry("a", "has not joined"));
+    stayAway(view, run, keys);
+    String reason =
+        "does not take part: the data do not match the run; the partner's own terminal shows the details";
+    assertThat(RunStatus.of(view).missing()).containsExactly(entry("a", reason));
+    assertThat(RunJson.of(view, Optional.empty()).at("/absent/0").asText())
+        .isEqualTo("a " + reason);
+    assertThat(
+            Absence.sentences(
+                new TreeMap<>(Map.of("a", reason, "b", "has not joined", "c", reason))))
+        .containsExactly("a, c " + reason.replace("does not", "do not"), "b has not joined");
+    ledger(view, state, new AgentAccepted("a", key, 100, 100L, Instant.EPOCH));
+    assertThat(RunStatus.of(view).missing()).isEmpty();
+  }
+
+  @Test
+  void saysThatSilentAgentsMayBeTooOld() {
+    assertThat(RunStatus.of(waitingSince(Instant.now())).next()).isEmpty();
+    RunView view = waitingSince(Instant.now().minusSeconds(61));
+    assertThat(RunStatus.of(view).next()).contains("too old for this run");
+    take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new AgentPresent("a", "1.0")));
+    assertThat(RunStatus.of(view).next()).isEmpty();
+  }
+
+  private RunView waitingSince(Instant defined) {
+    ByteBuffer key = Signatures.encode(Signatures.newKeyPair().getPublic());
+    TrainingRun.Builder definition =
+        Definitions.run("run").setTrustedKeys(List.of(Definitions.trusted("a", key)));
+    RunDefinition run = RunDefinition.of(definition.setCreatedAt(defined).build(), 42);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, new RunState(run), new RunAccepted(ContentDigest.of(run.definition()), defined));
+    return view;
+  }
+
+  @Test
+  void namesSlowAgentsUntilTheyKeepUp() {
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setTraining(Definitions.training(25, 10, 0.1, 1.0));
+    RunDefinition run = RunDefinition.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    // All updates weigh 100. That is all that a, b and c have declared, but less than d has.
+    for (String agent : List.of("a", "b", "c", "d")) {
+      long most = agent.equals("d") ? 250 : 100;
+      ledger(view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 1, most, Instant.EPOCH));
+    }
+    MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
+    answer(view, "d", 0, 45_000); // metrics may be read before the ledger
+    ledger(view, state, state.opening(Instant.EPOCH).orElseThrow());
+    answer(view, "a", 0, 400);
+    answer(view, "b", 0, 500);
+    answer(view, "c", 0, 2_000);
+    answer(view, "stranger", 0, 99_000);
+    close(view, run, state, mask, 0);
+    String text =
+        "took 0:45 for round 0, 90 times as long as the median agent; it trained only 40 % of the steps of round 0";
+    assertThat(RunStatus.of(view).slow()).containsExactly(entry("d", text));
+    assertThat(StatusLine.of(view)).contains(new StatusLine("slow", "d " + text));
+    assertThat(RunJson.of(view).at("/slow/d").asText()).isEqualTo(text);
+
+    ledger(view, state, new AgentAccepted("d", ByteBuffer.allocate(0), 1, 100L, Instant.EPOCH));
+    ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(60)).orElseThrow());
+    answer(view, "d", 1, 60_600);
+    close(view, run, state, mask, 1);
+    assertThat(RunStatus.of(view).slow()).isEmpty();
+    assertThat(view.shortenedUpdates()).isOne();
+  }
+
+  private void answer(RunView view, String agent, int round, long at) {
+    MetricEntry metric = new MetricEntry("run", new AgentRound(round, agent, 0.0, 1L, 1L));
+    view.take(
+        new Entry(Topic.METRICS, 0, 0, at, "run", serdes.metrics.serialize("metrics", metric)));
+  }
+
+  private void stayAway(RunView view, RunDefinition run, KeyPair keys) {
+    Optional<PrivateKey> key = Optional.of(keys.getPrivate());
+    take(
+        view,
+        Topic.METRICS,
+        serdes.metrics,
+        new MetricEntry("run", Absence.of(run, "a", AbsenceReason.DATA, key)));
+  }
+
+  /** The loss of predicted numbers need not agree with R², and R² may be below 0. */
+  @Test
+  void theBestRoundOfPredictedNumbersHasTheHighestR2() {
+    TrainingRun.Builder prices =
+        Definitions.run("run")
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setLoss(Loss.SQUARED_ERROR)
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 1))
+            .setData(
+                DataDefinition.newBuilder()
+                    .setClasses(List.of())
+                    .setFeatures(List.of())
+                    .setMeans(List.of())
+                    .setDeviations(List.of())
+                    .setTargetMean(280_000.0)
+                    .setTargetDeviation(118_000.0)
+                    .build());
+    RunDefinition run = RunDefinition.of(prices.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    for (String agent : List.of("a", "b")) {
+      ledger(
+          view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
+    }
+    MaskPublished mask = TestRecords.published(0, 0, Mask.full(run.layout()));
+    mask.setDigest(ContentDigest.of(mask));
+    take(view, Topic.MASKS, serdes.masks, mask);
+    double[] squaredErrors = {30_000, 11_000, 12_000};
+    for (int round = 0; round < squaredErrors.length; round++) {
+      ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
+      close(view, run, state, mask, round);
+      Evaluation evaluation =
+          new Evaluation(new NumberMetrics(90, 80, squaredErrors[round], 0, 10_000), 1, 10);
+      take(
+          view,
+          Topic.METRICS,
+          serdes.metrics,
+          new MetricEntry(
+              "run", EvaluationRecords.toLog(run, round, "evaluator", evaluation, 1, 0)));
+    }
+    assertThat(view.bestRound()).map(RoundProgress::round).contains(1);
+  }
+
+  /** On 100 samples of each of two classes. */
+  private static Evaluation right(int first, int second, double loss) {
+    List<Integer> said = List.of(first + 100 - second, second + 100 - first);
+    return new Evaluation(
+        new ClassMetrics(List.of(100, 100), said, List.of(first, second), OptionalDouble.empty()),
+        loss,
+        200);
+  }
+
+  /** A finished run. If it continues another one, the first evaluation is that before round 0. */
+  private RunView finished(String id, RunView earlier, Evaluation... evaluations) {
+    int classes = ((ClassMetrics) evaluations[0].metrics()).samples().size();
+    int first = earlier == null ? 0 : -1;
+    TrainingRun.Builder definition =
+        Definitions.run(id)
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), classes))
+            .setRounds(evaluations.length + first);
+    if (earlier != null) {
+      EarlierRound from = new EarlierRound(earlier.run().id(), 0, ByteBuffer.allocate(32));
+      definition.setModel(
+          ContinuedModel.toLog(
+              earlier.run(),
+              from,
+              classes,
+              layout ->
+                  Growth.withClasses(
+                      earlier.run().initialParameters(), earlier.run().layout(), layout)));
+    }
+    return play(RunDefinition.of(definition.build(), 42), earlier, evaluations);
+  }
+
+  private RunView play(RunDefinition run, RunView earlier, Evaluation... evaluations) {
+    int first = earlier == null ? 0 : -1;
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, () -> List.of(earlier.run(), run));
+    ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
+    for (String agent : List.of("a", "b")) {
+      ledger(
+          view, state, new AgentAccepted(agent, ByteBuffer.allocate(0), 100, 100L, Instant.EPOCH));
+    }
+    MaskPublished mask = publish(view, 0, Mask.full(run.layout()));
+    for (int round = first; round <= run.lastRound(); round++) {
+      if (round >= 0) {
+        ledger(view, state, state.opening(Instant.EPOCH.plusSeconds(round)).orElseThrow());
+        close(view, run, state, mask, round);
+      }
+      RoundEvaluated event =
+          EvaluationRecords.toLog(
+              run, round, "evaluator", evaluations[round - first], mask.getDensity(), 0);
+      take(view, Topic.METRICS, serdes.metrics, new MetricEntry(run.id(), event));
+      if (run.decisions().contains(round)) {
+        mask = publish(view, round + 1, TestRecords.firstUnits(run, 10));
+      }
+    }
+    ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
+    return view;
+  }
+
+  @Test
+  void aBadMonthIsNamedAndSkipped() {
+    RunView good = finished("good", null, right(83, 83, 0.41));
+    RunView bad = finished("bad", good, right(83, 83, 0.41), right(80, 80, 0.51));
+    List<RunView> all = List.of(good, bad);
+
+    assertThat(bad.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(RunJson.of(bad).get("warning").asText())
+        .startsWith("The run made the model worse: accuracy from 0.8300 to 0.8000");
+    assertThat(Continuation.find("last", all, Optional.of("good"))).as("settings").isSameAs(bad);
+    assertThat(Continuation.source("last", all, bad)).isSameAs(good);
+    assertThat(Continuation.source("bad", all, bad)).isSameAs(bad);
+    assertThat(Continuation.needed(all)).containsExactly("good");
+  }
+
+  @Test
+  void aFallByChanceKeepsTheFirstModelWithoutAWarning() {
+    RunView good = finished("good", null, right(83, 83, 0.41));
+    RunView next = finished("next", good, right(83, 83, 0.41), right(80, 80, 0.42));
+
+    assertThat(next.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(Assessment.of(next).level()).isEqualTo(Assessment.Level.NO_GAIN);
+    assertThat(Continuation.source("last", List.of(good, next), next)).isSameAs(next);
+  }
+
+  /** The test data have no sample of the third class. */
+  private static Evaluation rightOfThree(int each, double loss) {
+    List<Integer> samples = List.of(100, 100, 0);
+    return new Evaluation(
+        new ClassMetrics(samples, samples, List.of(each, each, 0), OptionalDouble.empty()),
+        loss,
+        200);
+  }
+
+  @Test
+  void aNewClassIsWorthAFallByChanceButNoMore() {
+    RunView good = finished("good", null, right(83, 83, 0.41));
+    RunView next = finished("next", good, rightOfThree(83, 0.41), rightOfThree(80, 0.42));
+    RunView bad = finished("bad", good, rightOfThree(83, 0.41), rightOfThree(70, 0.6));
+
+    assertThat(next.bestRound()).map(RoundProgress::round).contains(0);
+    assertThat(bad.bestRound()).map(RoundProgress::round).contains(-1);
+  }
+
+  @Test
+  void skippedSumsAreAWarningEvenIfTheModelIsGood() {
+    RunView view = finished("run", null, right(90, 90, 0.3), right(90, 90, 0.3));
+    for (int round : List.of(1, 1, 7)) {
+      take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new SumSkipped(round)));
+    }
+
+    assertThat(Assessment.of(view).line().orElseThrow())
+        .startsWith("Warning: Skipped 1 sum with a far too large norm (round 1)");
+  }
+
+  @Test
+  void aSeriesThatHasLearnedNothingYetContinues() {
+    RunView first = finished("first", null, right(50, 50, 0.7));
+    RunView next = finished("next", first, right(50, 50, 0.7), right(51, 51, 0.69));
+
+    assertThat(Continuation.source("last", List.of(first, next), next)).isSameAs(next);
+  }
+
+  private String level(Evaluation... evaluations) {
+    return Assessment.of(finished("run", null, evaluations)).level().name();
+  }
+
+  @Test
+  void theEndOfARunIsComparedWithGuessing() {
+    assertThat(level(right(100, 0, 0.7))).isEqualTo("USELESS");
+    assertThat(level(right(55, 55, 0.7))).as("luck").isEqualTo("USELESS");
+    assertThat(level(right(50, 50, 0.7), right(62, 62, 0.7))).isEqualTo("FINE");
+    assertThat(level(right(90, 90, 0.3), right(50, 50, 0.7))).isEqualTo("WORSE");
+    assertThat(level(right(70, 70, 30))).isEqualTo("WORSE");
+  }
+
+  /** A finished run whose network of 300 and 100 neurons keeps 10 and 10 after round 1. */
+  private RunView cut(Evaluation... evaluations) {
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setSignatures(SignatureRule.OPTIONAL)
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2))
+            .setRounds(evaluations.length);
+    definition.getPruning().setPolicy("units");
+    definition.getPruning().setTargetCost(0.25);
+    definition.getPruning().setDecisions(new DecisionSchedule(1, 1, 1, DecisionUpload.NOTHING));
+    definition.getEncoding().setDelta(TensorEncoding.BFLOAT16);
+    return play(RunDefinition.of(definition.build(), 42), null, evaluations);
+  }
+
+  @Test
+  void aSmallModelWinsUnlessALargerOneIsClearlyBetter() {
+    RunView close =
+        cut(right(92, 92, 0.3), right(92, 92, 0.2), right(90, 90, 0.3), right(89, 89, 0.3));
+    assertThat(close.bestRound())
+        .as("round 1 was cut after its test")
+        .map(RoundProgress::round)
+        .contains(2);
+    assertThat(Assessment.of(close).line()).isEmpty();
+    assertThat(close.isChosenByScore(2)).isTrue();
+    assertThat(close.isChosenByScore(3)).isFalse();
+
+    RunView harmed = cut(right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
+    assertThat(harmed.bestRound()).map(RoundProgress::round).contains(0);
+    assertThat(Assessment.of(harmed).line().orElseThrow())
+        .startsWith(
+            "Warning: The model has not recovered from pruning: accuracy from 0.9300 to 0.8000")
+        .contains("the larger one after round 0", "pruning.target-cost above 0.25");
+  }
+
+  @Test
+  void aClassThatLosesItsRecallIsNamed() {
+    assertThat(
+            Assessment.of(cut(right(50, 50, 0.7), right(75, 75, 0.5), right(100, 44, 0.5))).text())
+        .contains("low recall for 1 (44 %)", "pruning.target-cost");
+    assertThat(
+            Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(100, 18, 0.6))).text())
+        .as("cut before it had learned the class")
+        .contains("low recall for 1 (18 %)");
+    assertThat(
+            Assessment.of(cut(right(100, 0, 0.7), right(100, 0, 0.7), right(70, 90, 0.4))).text())
+        .as("the first model gave only one answer")
+        .isEmpty();
+    assertThat(
+            Assessment.of(cut(right(100, 0, 0.7), right(100, 18, 0.6), right(100, 18, 0.6))).text())
+        .as("the larger model missed the class, too")
+        .isEmpty();
+  }
+
+  @Test
+  void savingsDoNotCountQuantisation() {
+    RunView view = cut(right(90, 90, 0.3), right(90, 90, 0.3), right(90, 90, 0.3));
+    RunDefinition run = view.run();
+    TrainedModel model =
+        new TrainedModel(
+            "run",
+            2,
+            1,
+            run.architecture(),
+            run.loss(),
+            run.dataSpec(),
+            TestRecords.firstUnits(run, 10),
+            run.initialParameters(),
+            "",
+            List.of());
+    int all = 16 * 300 + 300 * 100 + 100 * 2;
+    int left = 16 * 10 + 10 * 10 + 10 * 2;
+    int biases = 402;
+
+    List<PruningSavings.Row> rows = PruningSavings.of(view, Optional.of(model)).rows();
+
+    // Two agents send two bytes per value.
+    assertThat(rows.get(0).pruned()).isEqualTo(4 * (2 * all + left + 3 * biases));
+    assertThat(rows.get(0).unpruned()).isEqualTo(4 * 3 * (all + biases));
+    assertThat(rows.get(2).texts()).containsExactly("280", "35,000", "0.01");
+    assertThat(rows.get(3).pruned()).isBetween(4L * left, 4_000L);
+    assertThat(rows.get(3).unpruned()).isGreaterThan(4 * all);
+    assertThat(
+            PruningSavings.of(finished("run", null, right(90, 90, 0.3)), Optional.empty()).rows())
+        .isEmpty();
+  }
+
+  private void close(
+      RunView view, RunDefinition run, RunState state, MaskPublished mask, int round) {
+    List<Contributor> contributors =
+        state.participants().keySet().stream()
+            .map(id -> new Contributor(id, 100L, ByteBuffer.allocate(ContentDigest.BYTES)))
+            .toList();
+    ledger(
+        view,
+        state,
+        state.closing(
+            CloseReason.ALL_REPORTED,
+            contributors,
+            run.shape(state.round(), mask),
+            Instant.EPOCH.plusSeconds(round + 1),
+            ByteBuffer.allocate(0),
+            ByteBuffer.allocate(0),
+            ByteBuffer.allocate(0),
+            0));
+  }
+
+  private MaskPublished publish(RunView view, int round, Mask active) {
+    MaskPublished mask = TestRecords.published(view.run().maskVersionIn(round), round, active);
+    mask.setRunId(view.run().id());
+    mask.setDigest(ContentDigest.of(mask));
+    take(view, Topic.MASKS, serdes.masks, mask);
+    return mask;
+  }
+
+  private void ledger(RunView view, RunState state, Object event) {
+    LedgerEntry entry = new LedgerEntry(view.run().id(), event);
+    state.apply(entry);
+    take(view, Topic.ROUNDS, serdes.rounds, entry);
+  }
+
+  private <T extends SpecificRecord> void take(
+      RunView view, Topic topic, RecordSerde<T> serde, T record) {
+    view.take(new Entry(topic, 0, 0, 0, view.run().id(), serde.serialize(topic.suffix(), record)));
+  }
+}

@@ -1,5 +1,0 @@
-/**
- * Builds a definition from options, files, data and earlier runs. Only those who start runs need
- * it.
- */
-package io.coppice.run.draft;

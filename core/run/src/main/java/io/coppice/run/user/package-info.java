@@ -1,2 +1,0 @@
-/** Errors, figures and hints for people. It knows nothing about runs. */
-package io.coppice.run.user;

@@ -1,0 +1,149 @@
+package io.coppice.serving;
+
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.coppice.serving.RecordPredictor.Answer;
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.predict.Prediction;
+import io.coppice.common.Csv;
+import java.io.IOException;
+import java.io.Writer;
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
+final class AnswerWriter {
+
+  private static final ObjectMapper JSON =
+      JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
+
+  private final Writer out;
+  private final boolean isJson;
+
+  private final List<String> titles;
+
+  /**
+   * @param out the caller flushes and closes it
+   * @param keys titles of the columns that say what an answer is about
+   */
+  AnswerWriter(Writer out, boolean isJson, List<String> keys, DataSpec model) throws IOException {
+    this(out, isJson, titles(keys, model));
+  }
+
+  /** For rows with other columns than a whole prediction. */
+  AnswerWriter(Writer out, boolean isJson, List<String> titles) throws IOException {
+    this.out = out;
+    this.isJson = isJson;
+    this.titles = titles;
+    if (!isJson) {
+      write(titles);
+    }
+  }
+
+  private static List<String> titles(List<String> keys, DataSpec model) {
+    List<String> titles = new ArrayList<>();
+    titles.add("predicted");
+    model.classes().forEach(name -> titles.add("p_" + name));
+    titles.add("warning");
+    for (int i = 0; i < keys.size(); i++) {
+      String title = keys.get(i);
+      while (titles.contains(title)) {
+        title = "input_" + title;
+      }
+      titles.add(i, title);
+    }
+    return titles;
+  }
+
+  List<String> titles() {
+    return titles;
+  }
+
+  /**
+   * Writes an answer.
+   *
+   * @param keys a text or a number for each key column
+   * @return the cells as text
+   */
+  List<String> write(List<?> keys, Prediction prediction) throws IOException {
+    List<Object> cells = new ArrayList<>(keys);
+    cells.add(predicted(prediction));
+    prediction.probabilities().values().forEach(p -> cells.add(rounded(p)));
+    cells.addAll(Collections.nCopies(titles.size() - 1 - cells.size(), null));
+    cells.add(warning(prediction));
+    return write(cells);
+  }
+
+  private static Object predicted(Prediction prediction) {
+    return prediction.value() != null ? prediction.value().floatValue() : prediction.label();
+  }
+
+  /**
+   * The cells of the answer to a record of a stream, by their titles.
+   *
+   * @param place says which record it is
+   */
+  static Map<String, Object> row(
+      Map<String, ?> place, Answer answer, DataSpec model, Optional<String> name) {
+    Prediction prediction = answer.prediction();
+    Map<String, Object> own = new LinkedHashMap<>();
+    own.put("predicted", predicted(prediction));
+    model.classes().forEach(c -> own.put("p_" + c, rounded(prediction.probabilities().get(c))));
+    own.put("warning", warning(prediction));
+    name.ifPresent(text -> own.put("model", text));
+    Map<String, Object> row = new LinkedHashMap<>(place);
+    answer
+        .copied()
+        .forEach(
+            (title, value) -> {
+              while (own.containsKey(title) || row.containsKey(title)) {
+                title = "input_" + title;
+              }
+              row.put(title, value);
+            });
+    row.putAll(own);
+    return row;
+  }
+
+  static byte[] json(Map<String, ?> row) throws IOException {
+    return JSON.writeValueAsBytes(row);
+  }
+
+  /** Writes cells by their titles, and returns the title of one that CSV has no column for. */
+  Optional<String> write(Map<String, ?> row) throws IOException {
+    if (isJson) {
+      out.write(JSON.writeValueAsString(row) + "\n");
+      return Optional.empty();
+    }
+    write(titles.stream().map(row::get).toList());
+    return row.keySet().stream().filter(title -> !titles.contains(title)).findFirst();
+  }
+
+  static BigDecimal rounded(Double probability) {
+    return probability == null ? null : BigDecimal.valueOf(Math.round(1e4 * probability), 4);
+  }
+
+  static String warning(Prediction prediction) {
+    return prediction.warnings().isEmpty() ? null : String.join("; ", prediction.warnings());
+  }
+
+  /** Writes a cell for each title; null is an empty one. */
+  List<String> write(List<?> cells) throws IOException {
+    List<String> texts = cells.stream().map(cell -> Objects.toString(cell, "")).toList();
+    if (isJson) {
+      Map<String, Object> row = new LinkedHashMap<>();
+      cells.forEach(cell -> row.put(titles.get(row.size()), cell));
+      write(row);
+    } else {
+      out.write(Csv.line(texts));
+    }
+    return texts;
+  }
+}

@@ -1,0 +1,224 @@
+package io.coppice.serving;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.coppice.learning.data.image.Frame;
+import io.coppice.learning.data.image.ImageInput;
+import io.coppice.run.user.UserError;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.ProcessBuilder.Redirect;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.Queue;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** A process of the user's ffmpeg that decodes a video, and may scale its frames for a model. */
+final class Ffmpeg implements AutoCloseable {
+  /**
+   * A frame with its place in the video.
+   *
+   * @param number from 1, counting skipped frames
+   * @param millis since the start of a file; since 1970 for a live source
+   */
+  record Timed(long number, long millis, Frame frame) {}
+
+  /** The picture as a player shows it. */
+  private static final String SQUARE_PIXELS = "scale='round(iw*sar)':ih,format=rgb24";
+
+  /** What {@code print} in a filter writes. */
+  private static final Pattern NUMBER = Pattern.compile("(?:\\[.*] )?(\\d+\\.\\d+)");
+
+  /** Raw frames have no time, and rates vary. So these filters print it to standard error. */
+  private static final String PRINT_TIMES =
+      ",settb=1/1000,metadata=add:key=coppice:value=1"
+          + ",metadata=print:key=coppice:direct=1:file='pipe\\:2'";
+
+  private static final Pattern TIME = Pattern.compile("frame:\\d+ +pts:(-?\\d+)?");
+
+  /** Lines that say nothing about the source. */
+  private static final Pattern NOISE =
+      Pattern.compile("coppice=1|monotonic|message repeated|^\\s*$");
+
+  private final VideoSource source;
+  private final Process process;
+  private final Thread frameReader;
+  private final Thread messageReader;
+  private final BlockingQueue<Timed> frames;
+
+  /** Arrays to use again. A camera's frames would fill the heap within seconds. */
+  private final Queue<byte[]> free = new ConcurrentLinkedQueue<>();
+
+  private Optional<Timed> taken = Optional.empty();
+  private volatile OptionalDouble proportions = OptionalDouble.empty();
+  private final BlockingQueue<Long> times = new LinkedBlockingQueue<>();
+  private volatile String complaint = "";
+
+  /**
+   * @param input what the frames are scaled for; empty for their full size
+   * @throws UserError if ffmpeg is not installed
+   */
+  Ffmpeg(VideoSource source, Optional<ImageInput> input) {
+    this.source = source;
+    frames = new ArrayBlockingQueue<>(source.isLive() ? 1 : 4);
+    try {
+      process = new ProcessBuilder(command(source, input)).redirectInput(Redirect.INHERIT).start();
+    } catch (IOException e) {
+      throw UserError.failed(
+          "--video needs ffmpeg on the PATH: install it with apt, brew or winget.");
+    }
+    messageReader = Thread.ofPlatform().daemon().start(this::readMessages);
+    frameReader = Thread.ofPlatform().daemon().start(this::readFrames);
+  }
+
+  private static List<String> command(VideoSource source, Optional<ImageInput> input)
+      throws IOException {
+    List<String> command = new ArrayList<>(List.of("ffmpeg", "-nostdin", "-loglevel", "error"));
+    command.addAll(source.options());
+    // Each thread holds back a frame.
+    command.addAll(List.of("-threads", source.isLive() ? "2" : "0", "-i", source.input()));
+    command.addAll(
+        List.of(
+            "-vf",
+            input.map(Ffmpeg::fitting).orElse(SQUARE_PIXELS)
+                + (source.isLive() ? "" : PRINT_TIMES)));
+    command.addAll(List.of(isOld() ? "-vsync" : "-fps_mode", "passthrough"));
+    command.addAll(List.of("-threads", "1", "-c:v", "ppm", "-f", "image2pipe", "pipe:1"));
+    return command;
+  }
+
+  /** Version 5.1 has renamed an option. */
+  private static boolean isOld() throws IOException {
+    try (InputStream out = new ProcessBuilder("ffmpeg", "-version").start().getInputStream()) {
+      return new String(out.readAllBytes(), UTF_8).matches("(?s)ffmpeg version n?(4\\.|5\\.0).*");
+    }
+  }
+
+  /** Filters that treat a frame as {@link ImageInput} treats a photo. Pixels may not be square. */
+  private static String fitting(ImageInput input) {
+    String smoothly = ":flags=bilinear+accurate_rnd+full_chroma_int+full_chroma_inp,format=rgb24";
+    String filters =
+        switch (input.fit()) {
+          case CROP ->
+              "crop='min(iw,ih*W/H/sar)+0*print(dar,16)':'min(ih,iw*sar*H/W)':exact=1,scale=W:H"
+                  + smoothly;
+          case PAD ->
+              "scale='clip(round(H*dar),1,W)':'clip(round(W/dar),1,H)'"
+                  + smoothly
+                  + ",pad=W:H:-1:-1";
+          case STRETCH -> "scale=W:H" + smoothly;
+        };
+    return filters
+        .replace("W", String.valueOf(input.shape().width()))
+        .replace("H", String.valueOf(input.shape().height()));
+  }
+
+  private void readMessages() {
+    try (BufferedReader lines = process.errorReader(UTF_8)) {
+      long millis = 0;
+      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+        Matcher time = TIME.matcher(line);
+        Matcher number = NUMBER.matcher(line);
+        if (number.matches()) {
+          proportions = OptionalDouble.of(Double.parseDouble(number.group(1)));
+        } else if (time.find()) {
+          millis = time.group(1) == null ? millis : Long.parseLong(time.group(1));
+          times.add(millis);
+        } else if (!NOISE.matcher(line).find()) {
+          // The reason comes last. What is before it may quote parts of the address.
+          complaint =
+              line.replace(source.input(), "").replaceAll("^.*(: |] )|\\S*://\\S*|\\.$", "");
+        }
+      }
+    } catch (IOException e) {
+      complaint = "its messages cannot be read";
+    }
+  }
+
+  private void readFrames() {
+    try (InputStream in = process.getInputStream()) {
+      long number = 0;
+      for (Optional<Frame> frame = read(in); frame.isPresent(); frame = read(in)) {
+        if (source.isLive()) {
+          Optional.ofNullable(frames.poll()).ifPresent(this::release);
+        }
+        frames.put(
+            new Timed(
+                ++number,
+                source.isLive() ? System.currentTimeMillis() : times.take(),
+                frame.get()));
+      }
+      messageReader.join();
+      if (process.waitFor() != 0 && complaint.isEmpty()) {
+        complaint = "exit code " + process.exitValue();
+      }
+    } catch (IOException | InterruptedException e) {
+      complaint = "its frames cannot be read";
+    }
+  }
+
+  /** Reads a PPM image: three lines of header, the second with the size, and then the pixels. */
+  private Optional<Frame> read(InputStream in) throws IOException {
+    StringBuilder header = new StringBuilder();
+    for (int lines = 0; lines < 3; ) {
+      int next = in.read();
+      if (next < 0) {
+        return Optional.empty();
+      }
+      header.append((char) next);
+      lines += next == '\n' ? 1 : 0;
+    }
+    List<String> words = List.of(header.toString().split("\\s"));
+    int width = Integer.parseInt(words.get(1));
+    int height = Integer.parseInt(words.get(2));
+    byte[] rgb = free.poll();
+    rgb = rgb != null && rgb.length == 3 * width * height ? rgb : new byte[3 * width * height];
+    return in.readNBytes(rgb, 0, rgb.length) == rgb.length
+        ? Optional.of(new Frame(width, height, rgb))
+        : Optional.empty();
+  }
+
+  private void release(Timed done) {
+    free.add(done.frame().rgb());
+  }
+
+  /**
+   * The next frame of a file, or the newest of a live source. Empty if none comes in a moment. The
+   * next call may overwrite its pixels.
+   */
+  Optional<Timed> poll() throws InterruptedException {
+    taken.ifPresent(this::release);
+    taken = Optional.ofNullable(frames.poll(100, TimeUnit.MILLISECONDS));
+    return taken;
+  }
+
+  /** The video's width, divided by its height; empty unless ffmpeg has cropped a frame. */
+  OptionalDouble proportions() {
+    return proportions;
+  }
+
+  boolean hasEnded() {
+    return !frameReader.isAlive() && frames.isEmpty();
+  }
+
+  /** The last error, without the source's address. */
+  Optional<String> complaint() {
+    return complaint.isEmpty() ? Optional.empty() : Optional.of("ffmpeg: " + complaint);
+  }
+
+  /** Waits for the end, because only one process can have a camera. */
+  @Override
+  public void close() {
+    frameReader.interrupt();
+    process.destroyForcibly().onExit().join();
+  }
+}

@@ -1,0 +1,119 @@
+package io.coppice.serving;
+
+import io.coppice.run.user.UserError;
+import io.coppice.schemas.ClientConfigFile;
+import io.coppice.schemas.ClusterConfig;
+import io.coppice.common.Failures;
+import io.coppice.schemas.Topic;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.errors.TopicExistsException;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+
+/**
+ * A topic of the partner's own Kafka. Its address always names the brokers, and no default or
+ * environment variable counts, so that rows cannot reach the coalition's cluster by accident.
+ */
+public record OwnTopic(String brokers, String name, ClientConfigFile config) {
+
+  private static final String BROKER = "[\\w.\\[\\]:-]+:\\d{1,5}";
+  private static final Pattern ADDRESS =
+      Pattern.compile("(?i)kafka://(%1$s(?:,%1$s)*)/([\\w.-]{1,249})".formatted(BROKER));
+
+  private static final int ANSWER_MILLIS = 15_000;
+
+  /**
+   * Reads an address such as {@code kafka://localhost:9092/stays}.
+   *
+   * @param properties a file of client properties
+   * @throws UserError if the address or the file is wrong
+   */
+  public static OwnTopic of(String option, String address, Optional<Path> properties) {
+    Matcher parts = ADDRESS.matcher(address);
+    if (!parts.matches()) { // the address may hold a password, so it is not repeated
+      throw UserError.badInput(
+          "%s: Write a topic as kafka://HOST:PORT/TOPIC. User and password go into the file of"
+              + " --kafka-config.",
+          option);
+    }
+    return new OwnTopic(
+        parts.group(1),
+        parts.group(2),
+        properties
+            .map(file -> UserError.reading("--kafka-config", () -> ClientConfigFile.read(file)))
+            .orElse(ClientConfigFile.NONE));
+  }
+
+  /** The user's client properties, on top of some defaults. */
+  Map<String, Object> settings(Map<String, ?> defaults) {
+    Map<String, Object> settings = new HashMap<>(defaults);
+    settings.putAll(config.kafka());
+    settings.put("bootstrap.servers", brokers);
+    return settings;
+  }
+
+  /**
+   * Returns the number of partitions.
+   *
+   * @param created partitions with which a missing topic is created; empty if it must exist
+   * @throws UserError if the brokers refuse or do not answer
+   */
+  int partitions(Optional<Integer> created, PrintWriter err) throws InterruptedException {
+    Map<String, Integer> timeouts =
+        Map.of("default.api.timeout.ms", ANSWER_MILLIS, "request.timeout.ms", ANSWER_MILLIS);
+    try (Admin admin = Admin.create(settings(timeouts))) {
+      Set<String> topics = admin.listTopics().names().get();
+      if (created.isPresent()
+          && topics.contains(Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX))) {
+        err.printf(
+            "Warning: %s also holds a coalition's log, so its operator may read %s.%n",
+            brokers, name);
+      }
+      if (created.isPresent() && !topics.contains(name)) {
+        admin.createTopics(List.of(new NewTopic(name, created, Optional.empty()))).all().get();
+        err.printf("Created the topic %s.%n", name);
+        return created.get();
+      }
+      return admin
+          .describeTopics(List.of(name))
+          .allTopicNames()
+          .get()
+          .get(name)
+          .partitions()
+          .size();
+    } catch (ExecutionException | KafkaException e) {
+      throw switch (Failures.root(e)) {
+        case TopicExistsException _, UnknownTopicOrPartitionException _ ->
+            UserError.notYet(e, "The topic %s is not available at %s.", name, brokers);
+        case TimeoutException _ ->
+            UserError.notYet(
+                e,
+                "No Kafka broker answers at %s. If it needs TLS or a password, name a file of"
+                    + " client properties with --kafka-config.",
+                brokers);
+        default -> refusal(e);
+      };
+    }
+  }
+
+  UserError refusal(Exception failure) {
+    return UserError.failed(
+        failure,
+        "The topic %s at %s cannot be used: %s",
+        name,
+        brokers,
+        UserError.sentence(Failures.root(failure)));
+  }
+}

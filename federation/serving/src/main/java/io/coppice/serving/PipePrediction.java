@@ -1,0 +1,186 @@
+package io.coppice.serving;
+
+import io.coppice.serving.RecordPredictor.Answer;
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.table.Row;
+import io.coppice.learning.data.table.RowWindows;
+import io.coppice.learning.data.table.TextRecords;
+import io.coppice.run.user.UserError;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.Writer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/** Answers each line of CSV or JSON as soon as it arrives, in constant memory. */
+public final class PipePrediction {
+
+  private static final int MOST_BYTES = 1 << 20;
+
+  /** After so many broken lines at the start, the input is in another format. */
+  private static final int MOST_BROKEN = 100;
+
+  private static final Optional<String> NO_KEY = Optional.of("");
+
+  private final RecordPredictor predictor;
+  private final TextRecords records;
+  private final InputStream in;
+
+  /**
+   * @param in buffered, with support for marks
+   */
+  public PipePrediction(RecordPredictor predictor, InputStream in) {
+    this.predictor = predictor;
+    this.records = new TextRecords(predictor.reader);
+    this.in = in;
+  }
+
+  /** Whether the input must be read as a whole: a JSON list, indented JSON, or UTF-16. */
+  public boolean isDocument() throws IOException {
+    in.mark(MOST_BYTES);
+    int first = in.read();
+    boolean isDocument = first == 0xff || first == 0xfe;
+    if (first == '[' || first == '{') {
+      int second = in.read();
+      isDocument = second == '\n' || second == '\r' || (first == '[' && second == '{');
+    }
+    in.reset();
+    return isDocument;
+  }
+
+  /**
+   * Whether the input has the model's columns, but also broken or incomplete records, or no record
+   * at all. It consumes the input.
+   */
+  public boolean hasBadRecords() throws IOException {
+    if (isDocument()) {
+      return false;
+    }
+    long good = 0;
+    long bad = 0;
+    for (byte[] line; (good > 0 || bad < MOST_BROKEN) && (line = nextLine()) != null; ) {
+      try {
+        Optional<Row> row = records.parse(line).map(predictor.reader::read);
+        good += row.filter(own -> own.absent().size() <= own.cells().size()).isPresent() ? 1 : 0;
+        bad += row.filter(own -> !own.absent().isEmpty()).isPresent() ? 1 : 0;
+      } catch (DataFormatException e) {
+        bad++;
+      }
+    }
+    try {
+      return (good > 0) == (bad > 0)
+          && (!records.hasHeader() || predictor.reader.read(records.header()).absent().isEmpty());
+    } catch (DataFormatException e) {
+      return false; // the header has a column twice
+    }
+  }
+
+  /**
+   * Answers until the input ends.
+   *
+   * @param namesModel whether each answer has the column {@code model}
+   * @throws UserError if a CSV header lacks a column, or no line can be read
+   */
+  public void run(Writer out, boolean isJson, boolean namesModel, BooleanSupplier isStopped)
+      throws IOException {
+    RowWindows windows = predictor.newWindows();
+    AnswerWriter writer = isJson ? new AnswerWriter(out, true, List.of()) : null;
+    // CSV needs its header first, and only a readable record tells which fields are copied.
+    List<Map<String, Object>> waiting = new ArrayList<>();
+    long number = 0;
+    for (byte[] line; !isStopped.getAsBoolean() && (line = nextLine()) != null; ) {
+      if (namesModel) {
+        predictor.current.refresh();
+      }
+      boolean hadHeader = records.hasHeader();
+      Optional<Answer> answer = answer(line, windows, number + 1);
+      Optional<Map<String, Object>> titles = Optional.empty();
+      if (answer.isPresent()) {
+        waiting.add(row(++number, answer.get(), namesModel));
+        predictor.counts.add(answer.get().prediction());
+        if (!answer.get().isBroken() || waiting.size() == MOST_BROKEN) {
+          titles = Optional.of(waiting.getLast());
+        }
+      } else if (!hadHeader && records.hasHeader()) {
+        titles = Optional.of(row(0, ofHeader(), namesModel));
+      }
+      if (writer == null && titles.isPresent()) {
+        writer = new AnswerWriter(out, false, List.copyOf(titles.get().keySet()));
+      }
+      if (writer != null) {
+        write(writer, waiting);
+        out.flush();
+      }
+    }
+    if (writer == null) {
+      Map<String, Object> last =
+          waiting.isEmpty() ? row(0, Answer.broken(""), namesModel) : waiting.getLast();
+      write(new AnswerWriter(out, false, List.copyOf(last.keySet())), waiting);
+      out.flush();
+    }
+    predictor.checkDrift();
+  }
+
+  private void write(AnswerWriter writer, List<Map<String, Object>> rows) throws IOException {
+    for (Map<String, Object> row : rows) {
+      writer
+          .write(row)
+          .ifPresent(
+              lost ->
+                  predictor.tellOnce(
+                      "lost",
+                      "Warning: The field %s is not copied, because the first record lacks it. --json copies all fields."
+                          .formatted(lost)));
+    }
+    rows.clear();
+  }
+
+  private Answer ofHeader() {
+    var header = UserError.reading("--data", () -> predictor.reader.read(records.header()));
+    if (!header.absent().isEmpty()) {
+      throw UserError.badInput("--data: %s", predictor.advice(records.header()));
+    }
+    Map<String, Object> copied = new LinkedHashMap<>(header.others());
+    predictor
+        .newWindows()
+        .namesIn(records.header(), NO_KEY)
+        .forEach(name -> copied.put(name, null));
+    return new Answer(copied, Answer.broken("").prediction(), false);
+  }
+
+  private Optional<Answer> answer(byte[] line, RowWindows windows, long number) {
+    if (line.length > MOST_BYTES) {
+      return Optional.of(Answer.broken("is longer than 1 MB"));
+    }
+    try {
+      return records.parse(line).map(fields -> predictor.answer(fields, windows, NO_KEY, number));
+    } catch (DataFormatException e) {
+      return Optional.of(Answer.broken(e.getMessage()));
+    }
+  }
+
+  private Map<String, Object> row(long number, Answer answer, boolean namesModel) {
+    return AnswerWriter.row(
+        Map.of("row", number),
+        answer,
+        predictor.current.data(),
+        Optional.of(predictor.current.name()).filter(_ -> namesModel));
+  }
+
+  /** Null at the end. Of a line that is too long, only the start is kept. */
+  private byte[] nextLine() throws IOException {
+    ByteArrayOutputStream line = new ByteArrayOutputStream(256);
+    int next;
+    while ((next = in.read()) >= 0 && next != '\n') {
+      if (line.size() <= MOST_BYTES) {
+        line.write(next);
+      }
+    }
+    return next < 0 && line.size() == 0 ? null : line.toByteArray();
+  }
+}

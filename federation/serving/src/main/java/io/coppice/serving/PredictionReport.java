@@ -1,0 +1,207 @@
+package io.coppice.serving;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.image.Images;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.table.Drift;
+import io.coppice.learning.data.table.NewRows;
+import io.coppice.learning.export.Predictions;
+import io.coppice.learning.predict.Model;
+import io.coppice.learning.predict.PredictedData;
+import io.coppice.learning.predict.Prediction;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.common.Figures;
+import io.coppice.common.TextTable;
+import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.DoubleSummaryStatistics;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+
+/** Prints the prediction for each row or image of new data, and notes on all of them. */
+public final class PredictionReport {
+
+  private static final int SHOWN = 10;
+  private static final Prediction LEFT_OUT = Prediction.none("empty or unreadable");
+
+  private final DataSpec model;
+  private final Dataset data;
+  private final PredictedData predicted;
+  private final Predictions answers;
+  private final Optional<NewRows> rows;
+  private final boolean hasRegions;
+  private final List<String> aboutPictures;
+  private final BitSet answered = new BitSet();
+
+  /**
+   * @param path a file or a directory
+   * @param trainedOn the owner's training data, if they are known
+   * @param regions of each image, by name; none for whole images
+   * @throws UserError if the data cannot be read, or do not fit the model
+   */
+  public PredictionReport(
+      ModelCard card, Path path, Optional<Path> trainedOn, Map<String, Box> regions)
+      throws IOException {
+    model = card.model().data();
+    hasRegions = !regions.isEmpty();
+    try (Model opened = card.open()) {
+      Dataset whole =
+          UserError.reading(
+              "--data", () -> Datasets.openToPredict(path, opened.window(), trainedOn));
+      data =
+          hasRegions
+              ? UserError.reading(
+                  "--region", () -> Images.regions(whole, regions, opened.namesObjects()))
+              : whole;
+      predicted = UserError.reading("--data", () -> opened.predictAll(data));
+      aboutPictures = hasRegions ? Regions.notes(regions, opened) : aboutWholePictures(opened);
+    }
+    answers = predicted.outputs();
+    rows = predicted.rows();
+    IntStream.range(0, data.size())
+        .filter(i -> predicted.get(i).isAnswered())
+        .forEach(answered::set);
+  }
+
+  private List<String> aboutWholePictures(Model opened) {
+    if (!data.areResizable() || Images.part(data, 0).isPresent()) {
+      return List.of();
+    }
+    DoubleSummaryStatistics cut =
+        Images.proportions(data)
+            .map(opened::cutOff)
+            .filter(share -> share > Regions.NEGLIGIBLE)
+            .summaryStatistics();
+    List<String> notes = new ArrayList<>();
+    if (cut.getCount() > 0) {
+      notes.add(
+          Regions.cutOff(Figures.count(cut.getCount(), "image"), cut.getAverage())
+              + " Name another part with "
+              + Regions.EXAMPLE
+              + ".");
+    }
+    if (opened.namesObjects()) {
+      notes.add(
+          "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
+    }
+    return notes;
+  }
+
+  /** Writes all answers, and returns the first ones as a table for people. */
+  public TextTable write(Writer out, boolean isJson) throws IOException {
+    boolean areImages = data.samples().areImages();
+    boolean areWindows = rows.isPresent() && data.width() > 1;
+    List<String> titles = new ArrayList<>(rows.map(NewRows::titles).orElse(List.of()));
+    titles.addFirst(areImages ? "image" : areWindows ? "line" : "row");
+    if (areImages && Images.part(data, 0).isPresent()) {
+      titles.add(hasRegions ? "region" : "box");
+    }
+    boolean addsLabel = rows.isEmpty() && answers.labelled().length > 0;
+    if (addsLabel) {
+      titles.add("label");
+    }
+    AnswerWriter writer = new AnswerWriter(out, isJson, titles, model);
+    TextTable first = new TextTable(writer.titles().size(), writer.titles().toArray(String[]::new));
+    // People put the answers beside their table, so each of its rows needs a line.
+    BitSet leftOut = data.leftOutRows();
+    for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
+      List<String> cells;
+      if (leftOut.get(row)) {
+        cells = writer.write(List.of(row + 1), LEFT_OUT);
+      } else {
+        int i = next++;
+        List<Object> keys = new ArrayList<>();
+        keys.add(areImages ? data.name(i) : areWindows ? rows.get().line(i) : row + 1);
+        Images.part(data, i)
+            .ifPresent(part -> keys.add(hasRegions ? part.region() : part.box().toString()));
+        rows.ifPresent(table -> keys.addAll(table.cells(i)));
+        if (addsLabel) {
+          keys.add(data.className(i));
+        }
+        cells = writer.write(keys, predicted.get(i));
+      }
+      if (row < SHOWN) {
+        first.row(cells.toArray());
+      }
+    }
+    out.flush();
+    return first;
+  }
+
+  /**
+   * What a person should know about the answers as a whole.
+   *
+   * @param tested the model's accuracy on test data, if it is known
+   */
+  public List<String> notes(OptionalDouble tested) {
+    List<String> notes =
+        new ArrayList<>((data.size() < Drift.LEAST_SAMPLES ? data : answers.inputs()).notes());
+    rows.ifPresent(table -> notes.addAll(table.notes()));
+    notes.addAll(aboutPictures);
+    AnswerCounts counts = new AnswerCounts();
+    IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(counts::add);
+    data.leftOutRows().stream().forEach(_ -> counts.add(LEFT_OUT));
+    notes.add(counts.summary());
+    int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
+    if (labelled.length > 0) {
+      notes.add(
+          "On the %s with a known label: %s."
+              .formatted(Figures.count(labelled.length), answers.score(labelled)));
+    }
+    int[] objects =
+        Arrays.stream(labelled).filter(i -> !data.className(i).equals(Images.BACKGROUND)).toArray();
+    if (data.areResizable() && objects.length > 0 && objects.length < labelled.length) {
+      notes.add(
+          "On the %s that are not background: %s."
+              .formatted(Figures.count(objects.length), answers.score(objects)));
+    }
+    count(
+        Prediction::isUnknown,
+        "Unknown: %s, unlike the training photos."
+            + (labelled.length > 0 ? " The accuracy counts their nearest class." : ""),
+        notes);
+    count(
+        Prediction::isDark,
+        "Warning: Much darker than the training photos: %s. Their answers may be wrong.",
+        notes);
+    if (model.target().isEmpty() && 2 * labelled.length > answered.cardinality()) {
+      checkConfidence(labelled, 1 - answers.meanError(labelled), "on these data", notes);
+    } else {
+      tested.ifPresent(
+          accuracy ->
+              checkConfidence(answered.stream().toArray(), accuracy, "on test data", notes));
+    }
+    return notes;
+  }
+
+  private void count(Predicate<Prediction> kind, String sentence, List<String> notes) {
+    long count = answered.stream().mapToObj(predicted::get).filter(kind).count();
+    if (count > 0) {
+      notes.add(sentence.formatted(Figures.count(count, "image")));
+    }
+  }
+
+  private void checkConfidence(int[] samples, double accuracy, String where, List<String> notes) {
+    double confidence = answers.meanConfidence(samples);
+    if (Math.abs(confidence - accuracy) > Predictions.tolerance(samples.length)) {
+      notes.add(
+          "Warning: The predictions have a mean probability of %s, but the accuracy %s is %s. The model is %s, or the data have drifted."
+              .formatted(
+                  Figures.decimals(confidence, 2),
+                  where,
+                  Figures.decimals(accuracy, 2),
+                  confidence > accuracy ? "overconfident" : "underconfident"));
+    }
+  }
+}

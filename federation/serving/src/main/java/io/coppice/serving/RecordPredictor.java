@@ -1,0 +1,129 @@
+package io.coppice.serving;
+
+import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.table.Drift;
+import io.coppice.learning.data.table.Row;
+import io.coppice.learning.data.table.RowReader;
+import io.coppice.learning.data.table.RowWindows;
+import io.coppice.learning.data.table.TableOptions;
+import io.coppice.learning.predict.Prediction;
+import java.io.PrintWriter;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** Answers the records of a stream one by one, and warns about what they have in common. */
+public final class RecordPredictor {
+
+  /** Drift is judged on so many recent rows, because older ones would hide a change. */
+  private static final int DRIFT_ROWS = 1000;
+
+  /**
+   * @param copied the record's fields that the model does not read
+   * @param isBroken whether the record could not be read at all
+   */
+  record Answer(Map<String, Object> copied, Prediction prediction, boolean isBroken) {
+    static Answer broken(String reason) {
+      return new Answer(Map.of(), Prediction.none(reason), true);
+    }
+
+    /** Whether it has fields, but none that the model reads. */
+    boolean isForeign() {
+      return isBroken && !copied.isEmpty();
+    }
+  }
+
+  final CurrentModel current;
+  final RowReader reader;
+  final AnswerCounts counts;
+  final PrintWriter err;
+  private final String source;
+  private final Set<String> told = new HashSet<>();
+  private Drift drift;
+  private long rows;
+  private boolean hasDrifted;
+
+  /**
+   * @param source what messages call the stream
+   */
+  public RecordPredictor(
+      CurrentModel current,
+      TableOptions options,
+      String source,
+      AnswerCounts counts,
+      PrintWriter err) {
+    this.current = current;
+    this.source = source;
+    this.counts = counts;
+    this.err = err;
+    reader = new RowReader(current.data(), options);
+    drift = new Drift(current.data(), current.model().window());
+  }
+
+  RowWindows newWindows() {
+    return new RowWindows(reader, current.model().window());
+  }
+
+  /**
+   * @param key as in {@link RowWindows#add}
+   * @param position in the stream
+   * @throws DataFormatException with a phrase about the record, if it does not fit the model
+   */
+  Answer answer(
+      Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
+    Row row = reader.read(fields);
+    if (!row.absent().isEmpty() && told.add("absent")) {
+      err.println("Warning: " + advice(fields));
+    }
+    if (row.cells().isEmpty()) {
+      return new Answer(row.others(), Prediction.none("has none of the model's columns"), true);
+    }
+    watchDrift(row);
+    List<Row> window = windows.add(row, fields, key, position);
+    int length = current.model().window();
+    List<String> names = windows.namesIn(fields, key);
+    names.forEach(name -> row.others().put(name, fields.get(name)));
+    if (length > 1 && told.add("series")) {
+      err.printf(
+          "Each window has %d rows %s. To change that, write 'together: COLUMN' in data.yaml.%n",
+          length,
+          names.isEmpty()
+              ? "that follow each other" + (key.orElse("").isEmpty() ? "" : " under the same key")
+              : "of one " + String.join(" and ", names));
+    }
+    return new Answer(
+        row.others(),
+        window.size() == length
+            ? current.model().predictRows(window)
+            : Prediction.none("the window has only %d of %d rows".formatted(window.size(), length)),
+        false);
+  }
+
+  String advice(Map<String, Object> fields) {
+    return reader.advice(source, fields);
+  }
+
+  private void watchDrift(Row row) {
+    drift.add(row);
+    if (++rows % ((long) DRIFT_ROWS * current.model().window()) == 0) {
+      checkDrift();
+    }
+  }
+
+  /** Warns once, and again only after the means were back to normal. */
+  void checkDrift() {
+    Optional<String> warning = drift.warning();
+    warning.filter(_ -> !hasDrifted).ifPresent(err::println);
+    hasDrifted = warning.isPresent();
+    drift = new Drift(current.data(), current.model().window());
+  }
+
+  /** Says something only the first time. */
+  void tellOnce(String kind, String sentence) {
+    if (told.add(kind)) {
+      err.println(sentence);
+    }
+  }
+}

@@ -1,0 +1,27 @@
+package io.coppice.serving;
+
+import io.coppice.learning.data.image.Box;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What to do with a video's frames.
+ *
+ * @param regions by name; each gets its own answer
+ * @param followsObjects whether to find what moves. Without that and regions, the whole frame gets
+ *     one answer
+ * @param crops the folder for crops of the objects
+ * @param annotated the file for the video with boxes and names
+ */
+public record VideoOptions(
+    Map<String, Box> regions,
+    boolean followsObjects,
+    Optional<Path> crops,
+    Optional<Path> annotated) {
+
+  /** Whether ffmpeg may scale the frames down for the model. */
+  boolean needsOnlyInput() {
+    return regions.isEmpty() && !followsObjects && annotated.isEmpty();
+  }
+}

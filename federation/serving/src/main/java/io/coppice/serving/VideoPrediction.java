@@ -1,0 +1,389 @@
+package io.coppice.serving;
+
+import io.coppice.serving.Ffmpeg.Timed;
+import io.coppice.common.Numbers;
+import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.image.Frame;
+import io.coppice.learning.data.image.ImageInput;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.predict.Model;
+import io.coppice.learning.predict.ObjectTracker;
+import io.coppice.learning.predict.Prediction;
+import io.coppice.learning.predict.TrackCrops;
+import io.coppice.learning.predict.TrackedObject;
+import io.coppice.common.Figures;
+import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.UncheckedIOException;
+import java.io.Writer;
+import java.math.BigDecimal;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+
+/** Answers the frames of a video while they arrive, and says when the answer changes. */
+public final class VideoPrediction implements AutoCloseable {
+  /** Opening a stream takes up to 5 s, and the next key frame may take as long. */
+  public static final Duration SILENCE = Duration.ofSeconds(15);
+
+  /**
+   * Java's serial collector grows the heap rather than collect old garbage, and a camera never
+   * ends.
+   */
+  private static final Duration COLLECTION = Duration.ofSeconds(30);
+
+  private static final Duration PAUSE = Duration.ofSeconds(1);
+  private static final DateTimeFormatter CLOCK =
+      DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSXXX").withZone(ZoneId.systemDefault());
+
+  /** The name of the whole frame among the regions. */
+  private static final String WHOLE = "";
+
+  private final Optional<CurrentModel> current;
+  private final AnswerCounts counts;
+  private final VideoSource source;
+  private final VideoOptions options;
+  private final Optional<ObjectEvents> objects;
+  private final Optional<VideoWriter> annotated;
+  private final Map<String, RegionAnswer> regions = new LinkedHashMap<>();
+  private final PrintWriter changes;
+  private final PrintWriter err;
+  private final Set<String> told = new HashSet<>();
+
+  /** What the last frames took. The first ones wait for the compiler. */
+  private final double[] nanos = new double[100];
+
+  private AnswerWriter events;
+  private long frames;
+  private long taken;
+  private long lastMillis;
+  private long collectedAt = System.nanoTime();
+  private boolean hasSignal;
+
+  /**
+   * @param current empty only to follow objects without names
+   * @param changes gets a line whenever an answer changes, or an object appears or leaves
+   * @param err gets warnings and the summary
+   * @throws UserError if the model does not take images, or the crops' folder cannot be used
+   */
+  public VideoPrediction(
+      Optional<CurrentModel> current,
+      VideoSource source,
+      VideoOptions options,
+      AnswerCounts counts,
+      PrintWriter changes,
+      PrintWriter err) {
+    this.current = current;
+    this.counts = counts;
+    trained().ifPresent(own -> UserError.reading("--video", own::imageInput));
+    this.source = source;
+    this.options = options;
+    this.changes = changes;
+    this.err = err;
+    this.objects = options.followsObjects() ? Optional.of(objects()) : Optional.empty();
+    this.annotated = options.annotated().map(file -> new VideoWriter(file, source.isLive()));
+    options.regions().keySet().forEach(name -> regions.put(name, new RegionAnswer(name)));
+    if (regions.isEmpty() && objects.isEmpty()) {
+      regions.put(WHOLE, new RegionAnswer(WHOLE));
+    }
+    model().ifPresent(own -> Regions.notes(options.regions(), own).forEach(err::println));
+    if (objects.isPresent() && model().filter(own -> !own.namesObjects()).isPresent()) {
+      err.println(
+          "The model was trained on whole photos. It sees the middle of each object; up to 25 % is cut off.");
+    }
+  }
+
+  private Optional<TrainedModel> trained() {
+    return current.map(own -> own.card().model());
+  }
+
+  private Optional<Model> model() {
+    return current.map(CurrentModel::model);
+  }
+
+  private ObjectEvents objects() {
+    ObjectTracker tracker =
+        UserError.reading(
+            "--objects", () -> model().map(ObjectTracker::new).orElseGet(ObjectTracker::new));
+    Optional<Path> folder = options.crops();
+    try {
+      return new ObjectEvents(
+          tracker, folder.isEmpty() ? Optional.empty() : Optional.of(new TrackCrops(folder.get())));
+    } catch (IOException e) {
+      throw UserError.badInput(
+          e,
+          "--crops %s cannot be used: it is a file, or there is no permission.",
+          folder.orElseThrow());
+    }
+  }
+
+  /**
+   * Predicts until a file ends or the user stops. A live source is opened again and again.
+   *
+   * @param rows gets the answer to every frame at once, as CSV or JSON lines
+   * @param topic gets each event as a line of JSON
+   * @param silence after which a live source counts as broken
+   * @throws UserError if ffmpeg is missing, or the source does not give a first frame
+   */
+  public void run(
+      Writer rows, boolean isJson, Writer topic, Duration silence, BooleanSupplier isStopped)
+      throws IOException, InterruptedException {
+    AnswerWriter writer = writer(rows, isJson);
+    events = new AnswerWriter(topic, true, List.of());
+    long start = System.nanoTime();
+    do {
+      Optional<String> problem = watch(writer, rows, silence, isStopped);
+      if (objects.isPresent()) {
+        objects.get().end(this::show);
+      }
+      if (source.isLive() || problem.isPresent()) {
+        Thread.sleep(PAUSE); // Ctrl-C may reach ffmpeg before us
+      }
+      if (!isStopped.getAsBoolean()) {
+        ended(problem);
+      }
+    } while (source.isLive() && !isStopped.getAsBoolean());
+    summarise((System.nanoTime() - start) / 1e9);
+  }
+
+  /** Opens the source once, and returns what went wrong. */
+  private Optional<String> watch(
+      AnswerWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
+      throws IOException, InterruptedException {
+    Optional<ImageInput> input =
+        trained().filter(_ -> options.needsOnlyInput()).map(TrainedModel::imageInput);
+    try (Ffmpeg video = new Ffmpeg(source, input)) {
+      long before = frames;
+      long heard = System.nanoTime();
+      while (!video.hasEnded() && !isStopped.getAsBoolean()) {
+        Optional<Timed> next = video.poll();
+        if (next.isPresent()) {
+          Frame frame = next.get().frame();
+          frames = before + next.get().number();
+          if (regions.containsKey(WHOLE)) {
+            noteCutOff(video.proportions().orElse((double) frame.width() / frame.height()));
+          }
+          answer(frame, next.get().millis(), writer);
+          rows.flush();
+          heard = System.nanoTime();
+          if (heard - collectedAt > COLLECTION.toNanos()) {
+            System.gc();
+            collectedAt = heard;
+          }
+        } else if (source.isLive() && System.nanoTime() - heard > silence.toNanos()) {
+          return Optional.of("silent for " + silence.toSeconds() + " s");
+        }
+      }
+      return video.complaint();
+    }
+  }
+
+  private void ended(Optional<String> problem) {
+    String why = problem.orElse("it has ended");
+    if (frames == 0) {
+      throw UserError.badInput("--video: No frame can be read from %s (%s).", source.name(), why);
+    }
+    if (source.isLive() && hasSignal) {
+      hasSignal = false;
+      regions.values().forEach(RegionAnswer::forget);
+      lastMillis = System.currentTimeMillis();
+      show(new VideoEvent("no signal", "(no signal)"));
+      counts.setFault(Optional.of("No signal from " + source.name() + "."));
+      err.printf("Lost %s (%s). Opening it again until it is back.%n", source.name(), why);
+    } else if (!source.isLive() && problem.isPresent()) {
+      err.printf("Warning: Frames of %s may be missing or damaged (%s).%n", source.name(), why);
+    }
+  }
+
+  private void answer(Frame frame, long millis, AnswerWriter writer) throws IOException {
+    long start = System.nanoTime();
+    lastMillis = millis;
+    hasSignal = true;
+    counts.setFault(Optional.empty());
+    if (source.isLive() && current.isPresent() && current.get().refresh()) {
+      objects.ifPresent(own -> own.use(current.get().model()));
+    }
+    List<Runnable> drawings = new ArrayList<>();
+    for (String name : regions.keySet()) {
+      Box box = options.regions().getOrDefault(name, frame.box());
+      answerRegion(name, frame, box, writer);
+      drawings.add(() -> Painter.draw(frame, box, regions.get(name).caption(), 0));
+    }
+    for (TrackedObject object :
+        objects.isEmpty()
+            ? List.<TrackedObject>of()
+            : objects.get().next(frame, millis, this::show)) {
+      Prediction vote = object.prediction();
+      note(vote);
+      writer.write(
+          row(
+              object.track(),
+              null,
+              object.box(),
+              vote.label(),
+              ObjectEvents.probability(vote),
+              vote));
+      drawings.add(
+          () ->
+              Painter.draw(
+                  frame,
+                  object.box(),
+                  (object.track() + " " + ObjectEvents.name(vote, " ")).strip(),
+                  object.track()));
+    }
+    nanos[(int) (taken++ % nanos.length)] = (double) (System.nanoTime() - start);
+    if (annotated.isPresent()) {
+      drawings.forEach(Runnable::run); // only now, because the model must not see them
+      annotated.get().write(frame, millis);
+    }
+  }
+
+  private void answerRegion(String name, Frame frame, Box box, AnswerWriter writer)
+      throws IOException {
+    Model own = model().orElseThrow();
+    Prediction prediction =
+        name.equals(WHOLE)
+            ? own.predict(frame)
+            : UserError.reading("--region " + name, () -> own.predict(frame, box));
+    note(prediction);
+    RegionAnswer answer = regions.get(name);
+    Object smoothed = answer.add(lastMillis, prediction, this::show);
+    if (objects.isPresent()) {
+      writer.write(row(null, name, box, smoothed, answer.probability(), prediction));
+    } else {
+      writer.write(name.equals(WHOLE) ? cells(smoothed) : cells(name, smoothed), prediction);
+    }
+  }
+
+  private AnswerWriter writer(Writer rows, boolean isJson) throws IOException {
+    List<String> titles = new ArrayList<>(List.of("frame", source.isLive() ? "time" : "seconds"));
+    liveModel().ifPresent(_ -> titles.add("model"));
+    if (objects.isPresent()) {
+      titles.addAll(
+          List.of("track", "left", "top", "right", "bottom", "class", "probability", "warning"));
+    }
+    if (!options.regions().isEmpty()) {
+      titles.add("region");
+    }
+    if (objects.isPresent()) {
+      return new AnswerWriter(rows, isJson, titles);
+    }
+    titles.add("smoothed");
+    return new AnswerWriter(rows, isJson, titles, trained().orElseThrow().data());
+  }
+
+  /** For an object, or for a region among objects. */
+  private List<Object> row(
+      Integer track, String region, Box box, Object label, Double probability, Prediction doubts) {
+    List<Object> cells =
+        cells(
+            track,
+            box.left(),
+            box.top(),
+            box.right(),
+            box.bottom(),
+            label,
+            AnswerWriter.rounded(probability),
+            AnswerWriter.warning(doubts),
+            region);
+    return cells.subList(0, cells.size() - (options.regions().isEmpty() ? 1 : 0));
+  }
+
+  /** The first cells of each row, and then others. */
+  private List<Object> cells(Object... others) {
+    List<Object> cells = new ArrayList<>(List.of(frames, when()));
+    liveModel().ifPresent(cells::add);
+    cells.addAll(Arrays.asList(others));
+    return cells;
+  }
+
+  /** Only the model of a live source can change. */
+  private Optional<String> liveModel() {
+    return current.filter(_ -> source.isLive()).map(CurrentModel::name);
+  }
+
+  private Object when() {
+    return source.isLive() ? time(lastMillis) : BigDecimal.valueOf(lastMillis, 3);
+  }
+
+  private void show(VideoEvent event) {
+    changes.printf("%s  %s%n", time(lastMillis), event.text());
+    event
+        .with(source.isLive() ? "time" : "seconds", when())
+        .with("model", current.map(CurrentModel::name).orElse(null));
+    try {
+      events.write(event.fields());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private void note(Prediction prediction) {
+    counts.add(prediction);
+    if (prediction.isDark()) {
+      tellOnce(
+          "Warning: Some pictures are much darker than the training photos, so their answers may be wrong.");
+    }
+  }
+
+  private void noteCutOff(double proportions) {
+    double share = model().orElseThrow().cutOff(proportions);
+    if (share > Regions.NEGLIGIBLE) {
+      tellOnce(
+          Regions.cutOff("each frame", share)
+              + " Name another part with "
+              + Regions.EXAMPLE
+              + ", or find what moves with --objects.");
+    }
+  }
+
+  private void tellOnce(String sentence) {
+    if (told.add(sentence)) {
+      err.println(sentence);
+    }
+  }
+
+  private String time(long millis) {
+    return source.isLive()
+        ? CLOCK.format(Instant.ofEpochMilli(millis))
+        : String.format(
+            Locale.ROOT,
+            "%d:%02d:%06.3f",
+            millis / 3_600_000,
+            millis / 60_000 % 60,
+            millis % 60_000 / 1e3);
+  }
+
+  private void summarise(double seconds) {
+    err.printf(
+        "Frames: %s in %s s, %s of them skipped.",
+        Figures.count(frames), Figures.decimals(seconds, 1), Figures.count(frames - taken));
+    if (taken >= nanos.length) {
+      err.printf(
+          " Without decoding, the model could take %s per second.",
+          Figures.count(Math.round(1e9 / Numbers.median(nanos))));
+    }
+    err.println();
+    objects.ifPresent(own -> own.summary().forEach(err::println));
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (annotated.isPresent()) {
+      annotated.get().close();
+    }
+  }
+}

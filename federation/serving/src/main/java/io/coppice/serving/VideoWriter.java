@@ -1,0 +1,121 @@
+package io.coppice.serving;
+
+import io.coppice.learning.data.image.Frame;
+import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A process of ffmpeg that writes frames to a video file. The file appears when it is complete. It
+ * has a constant rate, so frames are repeated or dropped to keep their times.
+ */
+final class VideoWriter implements AutoCloseable {
+
+  private static final int LIVE_RATE = 25;
+
+  /** A longer gap, as while a camera is gone, is shortened to this. */
+  private static final long LONGEST_GAP_MILLIS = 2000;
+
+  /** The exit code of an ffmpeg that has got Ctrl-C, too, and has ended its file. */
+  private static final int INTERRUPTED = 255;
+
+  private final Path file;
+  private final Path part;
+  private final boolean isLive;
+
+  /** A copy of the first frame. It waits for the second one, whose time gives the rate. */
+  private Frame first;
+
+  private Process process;
+  private long rate = LIVE_RATE;
+  private long lastMillis;
+  private long playedMillis;
+  private long written;
+
+  VideoWriter(Path file, boolean isLive) {
+    this.file = file;
+    this.part = file.resolveSibling(".part." + file.getFileName()); // the ending gives the format
+    this.isLive = isLive;
+  }
+
+  /**
+   * @throws UserError if ffmpeg fails, or the frames change their size
+   */
+  void write(Frame frame, long millis) throws IOException {
+    long gap = Math.clamp(millis - lastMillis, 1, LONGEST_GAP_MILLIS);
+    lastMillis = millis;
+    if (first == null) {
+      first = new Frame(frame.width(), frame.height(), frame.rgb().clone());
+      return;
+    }
+    if (!frame.box().equals(first.box())) {
+      throw UserError.failed(
+          "--annotate: The frames have changed their size, so %s ends here.", file);
+    }
+    if (process == null) {
+      // Times have whole milliseconds, which cannot tell 59 frames per second from 60.
+      rate =
+          isLive
+              ? rate
+              : gap < 38 ? 5 * Math.round(200.0 / gap) : Math.max(1, Math.round(1000.0 / gap));
+      start();
+    }
+    playedMillis += gap;
+    while (written <= Math.round(playedMillis * rate / 1e3)) {
+      send(frame);
+    }
+  }
+
+  private void start() throws IOException {
+    String options =
+        "ffmpeg -loglevel quiet -y -f rawvideo -pix_fmt rgb24 -s %dx%d -r %d -i pipe:0 -vf pad=ceil(iw/2)*2:ceil(ih/2)*2 -pix_fmt yuv420p";
+    List<String> command =
+        new ArrayList<>(List.of(options.formatted(first.width(), first.height(), rate).split(" ")));
+    command.add("file:" + part);
+    process = new ProcessBuilder(command).start();
+    send(first);
+  }
+
+  private void send(Frame frame) {
+    written++;
+    try {
+      process.getOutputStream().write(frame.rgb());
+    } catch (IOException e) {
+      checkEnd();
+    }
+  }
+
+  private void checkEnd() {
+    int code = process.onExit().join().exitValue();
+    if (code != 0 && code != INTERRUPTED) {
+      throw UserError.failed(
+          "--annotate: ffmpeg cannot write %s; check the free space, and use an ending such as .mp4.",
+          file);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (first == null) {
+      return;
+    }
+    try {
+      if (process == null) {
+        start();
+      }
+      try {
+        process.getOutputStream().close();
+      } catch (IOException e) {
+        // Its exit code tells why.
+      }
+      checkEnd();
+      Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
+    } finally {
+      Files.deleteIfExists(part);
+    }
+  }
+}

@@ -1,0 +1,2 @@
+/** Applies a model to data or to a stream of frames. */
+package io.coppice.serving;
