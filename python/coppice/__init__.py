@@ -13,7 +13,7 @@ from coppice.flower_app import AppTrainer, ClientApp, as_numpy, is_app
 from coppice.reading import open_run
 from coppice.refused import Refused
 from coppice.table import Table
-from coppice.trainer import LEAST_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
+from coppice.trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 
 if TYPE_CHECKING:
     import torch
@@ -72,7 +72,7 @@ def join(
     takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
     if fault := trainer.rehearse():
         raise Refused(f"You cannot take part: {fault}.")
-    if not takes_few and trainer.samples is not None and trainer.samples < LEAST_SAMPLES:  # before others wait
+    if not takes_few and trainer.samples is not None and trainer.samples < MIN_SAMPLES:  # before others wait
         raise Refused(f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}.")
     return Bridge(trainer).serve(Child(
         "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),

@@ -11,7 +11,7 @@ from typing import Any
 import torch
 from torch.utils.data import Dataset, default_collate
 
-from coppice.table import LEAST_PEOPLE
+from coppice.table import MIN_PEOPLE
 
 
 class Anonymity:
@@ -33,7 +33,7 @@ class Anonymity:
         for i in (0, 1):
             if (values := table(data, self.kept, i)) is not None:
                 # NaN is sorted last, so a bound is NaN if fewer than five samples have a number.
-                low, high = (sign * (sign * values).sort(dim=0).values[LEAST_PEOPLE - 1] for sign in (1, -1))
+                low, high = (sign * (sign * values).sort(dim=0).values[MIN_PEOPLE - 1] for sign in (1, -1))
                 if ((values < low.nan_to_num()) | (values > high.nan_to_num())).any():
                     self.bounds[i] = low, high
         if self.bounds:
@@ -48,7 +48,7 @@ class Anonymity:
 
 def table(data: Dataset[Any], samples: Sequence[int], part: int) -> torch.Tensor | None:
     """Inputs or targets, if each is a number or a row of numbers."""
-    first = default_collate([data[samples[0]][part]]) if len(samples) >= LEAST_PEOPLE else None
+    first = default_collate([data[samples[0]][part]]) if len(samples) >= MIN_PEOPLE else None
     if not (isinstance(first, torch.Tensor) and first.is_floating_point() and first.dim() <= 2):
         return None
     values: torch.Tensor = default_collate([data[sample][part] for sample in samples])
@@ -61,13 +61,13 @@ def without_unflagged(data: Dataset[Any], usable: Sequence[int]) -> Sequence[int
         return usable
     values = values.reshape(len(usable), -1)
     hot = values == values.amax(0)
-    flags = hot[:, (hot ^ (values == values.amin(0))).all(0) & (hot.sum(0) >= LEAST_PEOPLE)].T
+    flags = hot[:, (hot ^ (values == values.amin(0))).all(0) & (hot.sum(0) >= MIN_PEOPLE)].T
     for first, covered in enumerate(flags):
         for flag in flags[first + 1:]:
             if (covered & flag).any():
                 break
             covered = covered | flag
-            if 0 < (~covered).sum() < LEAST_PEOPLE:
+            if 0 < (~covered).sum() < MIN_PEOPLE:
                 return list(itertools.compress(usable, covered.tolist()))
     return usable
 
@@ -82,4 +82,4 @@ def without_rare_classes(data: Dataset[Any], usable: Sequence[int], has_classes:
             return usable
         classes.append(target.item())
     counts = collections.Counter(classes)
-    return [sample for sample, found in zip(usable, classes, strict=True) if counts[found] >= LEAST_PEOPLE]
+    return [sample for sample, found in zip(usable, classes, strict=True) if counts[found] >= MIN_PEOPLE]

@@ -13,7 +13,7 @@ import numpy as np
 
 from coppice.refused import Refused
 from coppice.trainer import (
-    LEAST_SAMPLES,
+    MIN_SAMPLES,
     NEEDS_CLASSES,
     NEEDS_SAMPLES,
     UNGUARDED,
@@ -67,7 +67,7 @@ class ClientTrainer(ABC):
             print("Trying your client for one round. Nothing is sent.", flush=True)
             parameters = vector(self.example)
             try:
-                work = Work(0, [[0] * LEAST_SAMPLES], 0.01, parameters, np.ones(len(parameters), bool), False)
+                work = Work(0, [[0] * MIN_SAMPLES], 0.01, parameters, np.ones(len(parameters), bool), False)
                 _, self.samples = self.fitted(work)
             except Exception as e:
                 at = traceback.extract_tb(e.__traceback__)[-1]
@@ -124,7 +124,7 @@ class ClientTrainer(ABC):
             trained, samples = self.fitted(work)
         except ReplyError as e:
             raise Refused(f"Your client fails: {e}.", "NETWORK") from None
-        if self.is_private and samples < LEAST_SAMPLES:
+        if self.is_private and samples < MIN_SAMPLES:
             raise Refused(f"Your client has used only {samples} samples; {NEEDS_SAMPLES}.", "SAMPLES")
         return trained
 

@@ -10,7 +10,7 @@ import numpy as np
 from coppice.refused import Refused
 from coppice.trainer import Floats, Record
 
-LEAST_PEOPLE = 5
+MIN_PEOPLE = 5
 MISSING = {"", "?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!"}
 NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?")
 
@@ -80,9 +80,9 @@ def _words(cells: list[str], column: Record, among: Sequence[int] | None) -> lis
     if among is None:
         _tell(column, cells, found == other, "are unknown to the run and count as 'other'")
     else:
-        found[np.bincount(found[among], minlength=other + 1)[found] < LEAST_PEOPLE] = other
+        found[np.bincount(found[among], minlength=other + 1)[found] < MIN_PEOPLE] = other
         counts = np.bincount(found[among], minlength=other + 1)
-        if counts[other] < LEAST_PEOPLE:  # with zeros, the bias minus all words would show them
+        if counts[other] < MIN_PEOPLE:  # with zeros, the bias minus all words would show them
             found[found == other] = counts.argmax()
     return [found == i for i in range(other + 1)]
 
@@ -112,21 +112,21 @@ def _numbers(cells: list[str], column: Record, among: Sequence[int] | None) -> l
 def _rounded(values: Floats, used: Floats) -> Floats:
     """Microaggregation, as Java's Microaggregation.ofCells. It ignores the knots, so none splits a group."""
     known = np.sort(used[~np.isnan(used)])
-    if len(known) < LEAST_PEOPLE:
+    if len(known) < MIN_PEOPLE:
         return np.full_like(values, np.nan)
-    high = known[-LEAST_PEOPLE]
-    low = min(known[LEAST_PEOPLE - 1], high)
+    high = known[-MIN_PEOPLE]
+    low = min(known[MIN_PEOPLE - 1], high)
     usual = known[(known >= low - (high - low)) & (known <= high + (high - low))]
     ends, levels, group, people = [], [], [], 0
     for value, count in zip(*np.unique(usual, return_counts=True), strict=True):
         group.append(float(value))
         people += count
-        if people >= LEAST_PEOPLE:
+        if people >= MIN_PEOPLE:
             ends.append(value)
-            levels.append(value if count >= LEAST_PEOPLE else sum(group) / len(group))
+            levels.append(value if count >= MIN_PEOPLE else sum(group) / len(group))
             group, people = [], 0
     if not levels:
         return np.full_like(values, np.nan)
     rounded: Floats = np.array(levels, np.float32)[np.searchsorted(ends[:-1], values)]
-    rounded[np.isnan(values)] = levels[len(levels) // 2] if len(used) - len(known) < LEAST_PEOPLE else np.nan
+    rounded[np.isnan(values)] = levels[len(levels) // 2] if len(used) - len(known) < MIN_PEOPLE else np.nan
     return rounded

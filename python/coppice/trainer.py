@@ -13,9 +13,9 @@ Floats = npt.NDArray[np.float32]
 Flags = npt.NDArray[np.bool_]
 Arrays = list[npt.NDArray[Any]]
 
-LEAST_SAMPLES = 50
-NEEDS_SAMPLES = f"a private run needs {LEAST_SAMPLES}, or the sum could show them"
-UNGUARDED = f"So take care yourself: change at least {LEAST_SAMPLES} samples at once, or sums could show them."
+MIN_SAMPLES = 50
+NEEDS_SAMPLES = f"a private run needs {MIN_SAMPLES}, or the sum could show them"
+UNGUARDED = f"So take care yourself: change at least {MIN_SAMPLES} samples at once, or sums could show them."
 NEEDS_CLASSES = (
     "rare classes count more in it, which needs a loss= and one class per sample; define it with"
     " training.class-weights=false")

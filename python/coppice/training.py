@@ -25,7 +25,7 @@ Tensors = dict[str, torch.Tensor]
 Places = npt.NDArray[np.int64]
 
 # The same limits as those of Coppice's own agents.
-MOST_COMMON = 0.6  # share of the inputs' squares that all samples have in common
+MAX_COMMON = 0.6  # share of the inputs' squares that all samples have in common
 LARGEST_VALUE = 5  # root of the inputs' mean square
 MARGIN = 1 - 1e-6  # more than all rounding errors of a record's length
 
@@ -296,7 +296,7 @@ class TorchTrainer:
             columns = (~((values == 0) | (values == 1)).all(0)).nonzero().flatten()  # words are inputs of 0 and 1
             values = values[:, columns]
             squares, common = float((values**2).sum()), float((values.mean(0)**2).sum()) * len(values)
-            if common > MOST_COMMON * squares or squares > LARGEST_VALUE**2 * values.numel():
+            if common > MAX_COMMON * squares or squares > LARGEST_VALUE**2 * values.numel():
                 worst = int(columns[(values**2).sum(0).argmax()])
                 return ("your data do not have mean 0 and deviation 1. As the network begins with a linear layer, sums"
                         f" could show single samples. Scale the data, above all column {worst} (counted from 0)")

@@ -31,7 +31,7 @@ import coalition
 
 HERE = Path(__file__).resolve().parent
 PARTS = ("train", "test")
-LEAST_PRIVATE = 50  # samples of a site in a private run
+MIN_PRIVATE = 50  # samples of a site in a private run
 PHOTO_SITES = 10
 DIRICHLET = 0.5
 THEMES = {
@@ -52,7 +52,7 @@ MARGIN = 0.01  # scores that differ by less count as equal
 
 def write_sites(parts, data):
     """Writes training and test rows. A site too small for a private run joins the next larger."""
-    while len(rows := parts[0].site.value_counts()) > 1 and rows.min() < LEAST_PRIVATE:
+    while len(rows := parts[0].site.value_counts()) > 1 and rows.min() < MIN_PRIVATE:
         smallest = list(rows.index[-2:])
         print(f"{smallest[1]} has {rows.min()} samples, and joins {smallest[0]}.")
         for part in parts:

@@ -1,6 +1,6 @@
 package io.coppice.aggregator;
 
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
@@ -65,7 +65,7 @@ public final class AggregatorProgram extends Program {
   }
 
   @Override
-  protected AggregatorService start(Log log, MeterRegistry meters) {
+  protected AggregatorService start(EventLog log, MeterRegistry meters) {
     AggregatorService aggregator = new AggregatorService(config, partitions, log.serdes(), meters);
     aggregator.showClients(meters);
     aggregator.start();

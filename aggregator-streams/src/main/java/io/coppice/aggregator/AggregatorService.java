@@ -2,8 +2,8 @@ package io.coppice.aggregator;
 
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.shards.KafkaUpdateLog;
-import io.coppice.schemas.ClusterConfig;
 import io.coppice.common.Failures;
+import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.Topic;

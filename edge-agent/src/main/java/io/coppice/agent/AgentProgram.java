@@ -1,6 +1,5 @@
 package io.coppice.agent;
 
-import io.coppice.schemas.LogKeys;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
@@ -10,9 +9,10 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.Terms;
 import io.coppice.run.AgentData;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.Program;
@@ -53,7 +53,7 @@ public final class AgentProgram extends Program {
 
   @Mixin private DefinitionOption consent;
 
-  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + DisclosureLimits.LEAST_SAMPLES)
+  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + DisclosureLimits.MIN_SAMPLES)
   private int samples;
 
   /** What an agent can demand of runs. */
@@ -131,7 +131,7 @@ public final class AgentProgram extends Program {
         Terms.Weights.VERIFIED,
         allowsAnySettings,
         definition,
-        Math.max(samples, DisclosureLimits.LEAST_SAMPLES),
+        Math.max(samples, DisclosureLimits.MIN_SAMPLES),
         Optional.of(limit),
         isCareful && definition.isEmpty() ? Optional.of(runs) : Optional.empty());
   }
@@ -188,7 +188,7 @@ public final class AgentProgram extends Program {
   }
 
   @Override
-  protected Service start(Log log, MeterRegistry meters) {
+  protected Service start(EventLog log, MeterRegistry meters) {
     SharedDevice device = SharedDevice.forOneAgent();
     AgentService agent =
         new AgentService(log, identity, runs, Workload.of(own), device, speed, meters);

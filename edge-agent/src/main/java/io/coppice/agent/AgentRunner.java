@@ -2,22 +2,22 @@ package io.coppice.agent;
 
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.schemas.RunContext;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import java.util.Optional;
 
 /**
  * An {@link EdgeAgent} in its own thread. A device whose link breaks comes back by itself; one that
  * its run refuses does not, because asking again would not help.
  */
-public final class AgentRunner extends Supervised<EdgeAgent> {
+public final class AgentRunner extends RestartingWorker<EdgeAgent> {
 
   private final RunDefinition run;
   private final AgentMetrics metrics;
 
   public AgentRunner(
-      Log log,
+      EventLog log,
       RunDefinition run,
       AgentIdentity identity,
       Workload workload,

@@ -3,10 +3,10 @@ package io.coppice.agent;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.service.Health;
+import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
-import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
 import java.time.Instant;
@@ -54,7 +54,7 @@ public final class AgentService extends RunService {
    * @param device shared by the runs
    */
   public AgentService(
-      Log log,
+      EventLog log,
       AgentIdentity identity,
       List<String> wanted,
       Workload workload,
@@ -71,7 +71,7 @@ public final class AgentService extends RunService {
   }
 
   @Override
-  protected List<Supervised<?>> workers(RunDefinition run) {
+  protected List<RestartingWorker<?>> workers(RunDefinition run) {
     if (!wanted.isEmpty()) {
       boolean isPart =
           wanted.stream()

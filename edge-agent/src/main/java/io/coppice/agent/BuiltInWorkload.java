@@ -11,7 +11,7 @@ import io.coppice.run.Device;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
@@ -49,7 +49,7 @@ final class BuiltInWorkload implements Workload {
   }
 
   @Override
-  public Prepared prepare(Log log, RunDefinition run, AgentIdentity agent, Device device)
+  public Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
       throws InterruptedException {
     if (!run.isPrivate() || run.hasDifferentialPrivacy() || run.continuesFrom().isEmpty()) {
       return new Fitted(run, agent.agentId(), fittingData(log, run, agent), device);
@@ -62,7 +62,7 @@ final class BuiltInWorkload implements Workload {
     }
   }
 
-  private AgentData fittingData(Log log, RunDefinition run, AgentIdentity agent)
+  private AgentData fittingData(EventLog log, RunDefinition run, AgentIdentity agent)
       throws InterruptedException {
     try {
       agent.consent().decideData(log, run, source.schemaFor(run), source::hasNewPeople).enforce();

@@ -1,12 +1,12 @@
 package io.coppice.agent;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.partition.HoldOut;
 import io.coppice.learning.data.partition.Partitioner;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;

@@ -3,8 +3,8 @@ package io.coppice.agent;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.unless;
 
-import io.coppice.run.RunDefinition;
 import io.coppice.common.Figures;
+import io.coppice.run.RunDefinition;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;

@@ -1,6 +1,8 @@
 package io.coppice.agent;
 
-import io.coppice.consent.Decision;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
+import io.coppice.consent.ConsentDecision;
 import io.coppice.consent.RunFacts;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.training.CostProfiler;
@@ -13,8 +15,8 @@ import io.coppice.run.RunModel;
 import io.coppice.run.Values;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.model.FoldedRound;
@@ -23,9 +25,6 @@ import io.coppice.run.model.SharedFollower;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.StartModel;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.schemas.Digests;
-import io.coppice.common.Figures;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AbsenceReason;
@@ -33,6 +32,7 @@ import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostProfile;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.RoundOpened;
@@ -41,7 +41,7 @@ import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateSubmitted;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
 import java.time.Duration;
@@ -67,7 +67,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>{@link #run} returns when the run is finished or refuses this agent, or after {@link #stop}.
  */
-public final class EdgeAgent extends Supervised.Work {
+public final class EdgeAgent extends RestartingWorker.Work {
 
   private static final Logger LOG = LoggerFactory.getLogger(EdgeAgent.class);
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
@@ -88,7 +88,7 @@ public final class EdgeAgent extends Supervised.Work {
     REFUSED
   }
 
-  private final Log log;
+  private final EventLog log;
   private final RunDefinition run;
   private final AgentIdentity identity;
   private final Workload workload;
@@ -146,7 +146,7 @@ public final class EdgeAgent extends Supervised.Work {
   private long carried;
 
   public EdgeAgent(
-      Log log,
+      EventLog log,
       RunDefinition run,
       AgentIdentity identity,
       Workload workload,
@@ -545,7 +545,7 @@ public final class EdgeAgent extends Supervised.Work {
   }
 
   private void submit(ClientUpdate update) throws InterruptedException {
-    Decision decision =
+    ConsentDecision decision =
         identity.consent().decide(run, new RunFacts.Update(update.round(), roundKeepers()));
     var skipped = decision.objection().filter(why -> why.reason() == AbsenceReason.KEYS);
     if (skipped.isPresent()) { // a later round may have the right keepers

@@ -20,7 +20,7 @@ public final class RunMemory {
   private static final long MB = 1 << 20;
 
   /** With less, a small heap would be fully collected in every round. */
-  private static final long LEAST_GROWTH = 12 * MB;
+  private static final long MIN_GROWTH = 12 * MB;
 
   private final LongSupplier freeHeap;
 
@@ -52,7 +52,7 @@ public final class RunMemory {
    */
   static void keepHeapNear(long bytes) {
     Runtime java = Runtime.getRuntime();
-    boolean hasGrown = java.totalMemory() > bytes + Math.max(bytes / 10, LEAST_GROWTH);
+    boolean hasGrown = java.totalMemory() > bytes + Math.max(bytes / 10, MIN_GROWTH);
     if (hasGrown) {
       java.gc();
     }

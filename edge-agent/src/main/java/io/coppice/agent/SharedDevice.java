@@ -7,7 +7,7 @@ import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import java.time.Duration;
@@ -104,7 +104,7 @@ public final class SharedDevice implements Device {
   }
 
   /** Follows a run from the newest checkpoint. */
-  SharedFollower follow(Log log, RunDefinition run, RunFollower.Listener listener) {
+  SharedFollower follow(EventLog log, RunDefinition run, RunFollower.Listener listener) {
     return followers.follow(log, run, listener);
   }
 

@@ -14,7 +14,7 @@ final class TimeLimit {
    * An agent always gets this share of the deadline. If it has lost more while it waited, others
    * probably have, too, and the round waits for its quorum.
    */
-  private static final double LEAST_SHARE = 0.25;
+  private static final double MIN_SHARE = 0.25;
 
   private final LongSupplier nanos;
   private double deadline;
@@ -52,7 +52,7 @@ final class TimeLimit {
 
   /** Whether an agent that has computed for so many seconds may continue. */
   boolean allows(double seconds) {
-    return seconds < LEAST_SHARE * deadline
+    return seconds < MIN_SHARE * deadline
         || elapsed() + upload < RunDefinition.WORKING_SHARE * deadline;
   }
 }

@@ -14,10 +14,10 @@ import java.time.Duration;
 final class UploadTime {
 
   /** The default maximum of brokers ({@code transaction.max.timeout.ms}). */
-  private static final Duration MOST = Duration.ofMinutes(15);
+  private static final Duration MAX = Duration.ofMinutes(15);
 
   /** A busy cluster may need this long for any update. */
-  private static final Duration LEAST = Duration.ofSeconds(5);
+  private static final Duration MIN = Duration.ofSeconds(5);
 
   private static final Duration USUAL = Duration.ofSeconds(15);
 
@@ -45,6 +45,6 @@ final class UploadTime {
    */
   static Duration bound(long seconds, Duration deadline) {
     long useful = Math.min(USUAL.plusSeconds(seconds).toMillis(), deadline.toMillis());
-    return Duration.ofMillis(Math.clamp(useful, LEAST.toMillis(), MOST.toMillis()));
+    return Duration.ofMillis(Math.clamp(useful, MIN.toMillis(), MAX.toMillis()));
   }
 }

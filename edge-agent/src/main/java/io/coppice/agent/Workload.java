@@ -4,7 +4,7 @@ import io.coppice.consent.PartnerData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.function.Consumer;
@@ -29,7 +29,7 @@ public interface Workload {
    *
    * @throws RefusedException if they do not fit, or must not be used
    */
-  Prepared prepare(Log log, RunDefinition run, AgentIdentity agent, Device device)
+  Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
       throws InterruptedException;
 
   /** The samples of one run, and what computes on them. Used by one thread. */

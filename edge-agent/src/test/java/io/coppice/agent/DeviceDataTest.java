@@ -90,7 +90,7 @@ class DeviceDataTest {
 
   private static Set<String> images(Dataset data) {
     Set<String> images = new HashSet<>();
-    float[] image = new float[data.imageSize()];
+    float[] image = new float[data.sampleSize()];
     for (int i = 0; i < data.size(); i++) {
       data.copySample(i, image, 0);
       images.add(data.label(i) + Arrays.toString(image));

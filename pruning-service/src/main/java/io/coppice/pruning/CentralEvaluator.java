@@ -8,8 +8,8 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -49,7 +49,7 @@ final class CentralEvaluator extends RunWorker {
   private Dataset test;
 
   CentralEvaluator(
-      Log log,
+      EventLog log,
       RunDefinition run,
       PruningMetrics metrics,
       Semaphore historyReaders,
@@ -72,7 +72,7 @@ final class CentralEvaluator extends RunWorker {
       return; // its test data may be gone
     }
     try {
-      test = run.fit(source.get());
+      test = run.preprocess(source.get());
     } catch (DataFormatException e) {
       if (state.isOver()) {
         return; // nobody waits for the data to be corrected

@@ -2,11 +2,11 @@ package io.coppice.pruning;
 
 import static io.coppice.common.Preconditions.unless;
 
+import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.common.Figures;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;
@@ -19,10 +19,10 @@ import java.util.stream.IntStream;
 final class EarlyStopping {
 
   /** Smaller gains are no progress. They may add up, though. */
-  private static final double LEAST_GAIN = 0.001;
+  private static final double MIN_GAIN = 0.001;
 
   /** The same as a share of the loss, which shows progress where a score only jumps. */
-  private static final double LEAST_FALL = 0.005;
+  private static final double MIN_FALL = 0.005;
 
   /** A model is cut when its density has fallen to this share. */
   private static final double CUT = 0.95;
@@ -91,11 +91,11 @@ final class EarlyStopping {
   }
 
   private void noteProgress(MetricsSummary now) {
-    if (now.score() > best.score() + LEAST_GAIN) {
+    if (now.score() > best.score() + MIN_GAIN) {
       best = now;
       lastProgress = now.round();
     }
-    if (now.loss() < lowestLoss * (1 - LEAST_FALL)) {
+    if (now.loss() < lowestLoss * (1 - MIN_FALL)) {
       lowestLoss = now.loss();
       lastProgress = now.round();
     }

@@ -2,7 +2,7 @@ package io.coppice.pruning;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Agent;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.LogKeys;
@@ -26,7 +26,7 @@ final class Fleet {
    * Each agent's newest join, in ascending order of agent ids. Anybody can write one, so only those
    * with the key that the ledger accepted count.
    */
-  static Collection<AgentJoined> of(Log log, RunDefinition run) {
+  static Collection<AgentJoined> of(EventLog log, RunDefinition run) {
     Map<String, Agent> accepted = log.state(run).agents();
     SortedMap<String, AgentJoined> newest = new TreeMap<>();
     log.read(run, Topic.AGENTS, run.since(), entry -> take(entry, log, run, accepted, newest));
@@ -35,7 +35,7 @@ final class Fleet {
 
   private static void take(
       LogReader.Entry entry,
-      Log log,
+      EventLog log,
       RunDefinition run,
       Map<String, Agent> accepted,
       SortedMap<String, AgentJoined> newest) {

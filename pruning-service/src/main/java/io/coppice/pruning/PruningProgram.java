@@ -3,7 +3,7 @@ package io.coppice.pruning;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.Program;
@@ -33,7 +33,7 @@ public final class PruningProgram extends Program {
   }
 
   @Override
-  protected PruningService start(Log log, MeterRegistry meters) {
+  protected PruningService start(EventLog log, MeterRegistry meters) {
     PruningService service =
         new PruningService(
             log, Optional.ofNullable(instanceId), PruningService.TestData.always(test), meters);

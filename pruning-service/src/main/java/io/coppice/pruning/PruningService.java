@@ -2,7 +2,7 @@ package io.coppice.pruning;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.EvaluationMode;
@@ -10,8 +10,8 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Topic;
 import io.coppice.service.Health;
+import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
-import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -64,7 +64,7 @@ public final class PruningService extends RunService {
    *     back at once after a restart; empty for a dynamic member
    */
   public PruningService(
-      Log log, Optional<String> instanceId, TestData testData, MeterRegistry registry) {
+      EventLog log, Optional<String> instanceId, TestData testData, MeterRegistry registry) {
     super("pruning", log, registry);
     this.instanceId = instanceId;
     this.testData = testData;
@@ -78,7 +78,7 @@ public final class PruningService extends RunService {
 
   /** None if this instance does not have the run's policy. */
   @Override
-  protected List<Supervised<?>> workers(RunDefinition run) {
+  protected List<RestartingWorker<?>> workers(RunDefinition run) {
     try (RunContext _ = RunContext.of(run.id())) {
       MaskPolicy.named(run.definition().getPruning().getPolicy());
       LOG.info("run {}: looking after it", run.id());
@@ -86,7 +86,7 @@ public final class PruningService extends RunService {
       LOG.error("run {} cannot be pruned here: {}", run.id(), e.getMessage());
       return List.of();
     }
-    List<Supervised<?>> workers = new ArrayList<>();
+    List<RestartingWorker<?>> workers = new ArrayList<>();
     workers.add(
         worker("publisher-", run, () -> new RunPublisher(log, run, metrics, historyReaders)));
     Optional<Supplier<Dataset>> testSet = testData.of(run);
@@ -102,17 +102,19 @@ public final class PruningService extends RunService {
     return workers;
   }
 
-  private Supervised<RunWorker> worker(String task, RunDefinition run, Supplier<RunWorker> work) {
-    return new Supervised<>(task + run.id(), () -> RunContext.of(run.id()), work, failures);
+  private RestartingWorker<RunWorker> worker(
+      String task, RunDefinition run, Supplier<RunWorker> work) {
+    return new RestartingWorker<>(task + run.id(), () -> RunContext.of(run.id()), work, failures);
   }
 
   @Override
-  protected Supervised.Work finder() {
+  protected RestartingWorker.Work finder() {
     return new GroupMember();
   }
 
   /** Follows the topic {@code runs} as a member of the group that shares the runs. */
-  private final class GroupMember extends Supervised.Work implements ConsumerRebalanceListener {
+  private final class GroupMember extends RestartingWorker.Work
+      implements ConsumerRebalanceListener {
     private KafkaConsumer<String, byte[]> consumer;
     private int partitions;
 

@@ -4,8 +4,8 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.Log;
 import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -15,8 +15,8 @@ import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.Decision;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
@@ -68,9 +68,10 @@ final class RunPublisher extends RunWorker {
    * @param decision the policy's; null if initial pruning has proposed the mask
    * @param cost what it was decided with if that was measured, else null
    */
-  private record Due(RoundClosed closed, Mask mask, Decision decision, CostCoefficients cost) {}
+  private record Due(
+      RoundClosed closed, Mask mask, PruningDecision decision, CostCoefficients cost) {}
 
-  RunPublisher(Log log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
+  RunPublisher(EventLog log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
     super(log, run, metrics, historyReaders);
     this.decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
   }
@@ -202,7 +203,7 @@ final class RunPublisher extends RunWorker {
             ? run.cost(published)
             : measured.map(RunDefinition::cost).orElseGet(run::cost);
     long start = System.nanoTime();
-    Decision decision = decider.decide(round.outcome(run, cost));
+    PruningDecision decision = decider.decide(round.outcome(run, cost));
     metrics.decided(run.id(), System.nanoTime() - start);
     return published != null
         ? null

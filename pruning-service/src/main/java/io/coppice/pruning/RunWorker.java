@@ -2,10 +2,10 @@ package io.coppice.pruning;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.model.RunFollower;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -17,14 +17,14 @@ import java.util.concurrent.TimeUnit;
  * for every run in the log, finished ones too. Each holds a model and what it has read ahead, so
  * without the limit the heap would have to grow with the log.
  */
-abstract class RunWorker extends Supervised.Work implements RunFollower.Listener {
+abstract class RunWorker extends RestartingWorker.Work implements RunFollower.Listener {
 
   /** Enough that short runs need not wait for a long one. */
   static final int HISTORY_READERS = 4;
 
   static final Duration POLL = Duration.ofMillis(250);
 
-  final Log log;
+  final EventLog log;
   final RunDefinition run;
   final PruningMetrics metrics;
   private final Semaphore historyReaders;
@@ -36,7 +36,7 @@ abstract class RunWorker extends Supervised.Work implements RunFollower.Listener
   /**
    * @param historyReaders shared by all workers of the instance
    */
-  RunWorker(Log log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
+  RunWorker(EventLog log, RunDefinition run, PruningMetrics metrics, Semaphore historyReaders) {
     this.log = log;
     this.run = run;
     this.metrics = metrics;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;

@@ -71,7 +71,7 @@ public enum Topic {
   public static final int MAX_RECORD_BYTES = 16 << 20;
 
   /** Large enough for small models. Every cluster must allow it. */
-  public static final int LEAST_RECORD_BYTES = 1 << 20;
+  public static final int MIN_RECORD_BYTES = 1 << 20;
 
   static final String RECORD_BYTES = "max.message.bytes";
 

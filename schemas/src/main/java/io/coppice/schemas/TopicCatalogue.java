@@ -131,7 +131,7 @@ public record TopicCatalogue(String prefix) {
         boolean mayBeTooLarge =
             (e.getCause() instanceof PolicyViolationException
                     || e.getCause() instanceof InvalidConfigurationException)
-                && recordBytes > Topic.LEAST_RECORD_BYTES;
+                && recordBytes > Topic.MIN_RECORD_BYTES;
         if (!mayBeTooLarge && !(e.getCause() instanceof TopicExistsException)) {
           throw new IllegalStateException(
               "Topic " + created.getKey() + " cannot be created: " + e.getCause().getMessage(),
@@ -262,7 +262,7 @@ public record TopicCatalogue(String prefix) {
   }
 
   private void checkConfigs(Topic topic, Config actual) {
-    for (var wanted : topic.configs(Topic.LEAST_RECORD_BYTES).entrySet()) {
+    for (var wanted : topic.configs(Topic.MIN_RECORD_BYTES).entrySet()) {
       if (topic.isInternal() && wanted.getKey().equals(RETENTION)) {
         continue; // not evidence
       }

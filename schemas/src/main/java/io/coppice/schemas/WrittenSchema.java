@@ -12,7 +12,7 @@ import org.apache.avro.Schema;
 public final class WrittenSchema {
 
   /** Coppice's own schemas have fewer than a hundred. */
-  private static final int MOST_FIELDS = 10_000;
+  private static final int MAX_FIELDS = 10_000;
 
   /**
    * The size of a schema's values.
@@ -26,8 +26,8 @@ public final class WrittenSchema {
     static final Size NOTHING = new Size(1, false);
 
     Size with(Size other) throws IOException {
-      if (fields + other.fields > MOST_FIELDS) {
-        throw new IOException("its schema has more than " + MOST_FIELDS + " fields");
+      if (fields + other.fields > MAX_FIELDS) {
+        throw new IOException("its schema has more than " + MAX_FIELDS + " fields");
       }
       return new Size(fields + other.fields, takesBytes || other.takesBytes);
     }

@@ -21,7 +21,7 @@ import java.util.TreeMap;
 public final class Partners {
 
   private static final int UNTIL = Math.toIntExact(LocalDate.of(2999, 1, 1).toEpochDay());
-  private static final int LEAST_SAMPLES = 50;
+  private static final int MIN_SAMPLES = 50;
   private static final double RANGE = 1.6;
 
   private final SortedMap<String, KeyPair> keys = new TreeMap<>();
@@ -70,7 +70,7 @@ public final class Partners {
         (id, key) -> trusted.add(vouchFor(id, key, names().get(trusted.size() % keys.size()))));
     List<Partner> partners = new ArrayList<>();
     known().forEach((name, key) -> partners.add(new Partner(name, key)));
-    run.getTraining().setBatchSize(LEAST_SAMPLES);
+    run.getTraining().setBatchSize(MIN_SAMPLES);
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN);
     run.getTraining().setServerLearningRate(1);
     run.getEncoding().setDelta(TensorEncoding.INT32);

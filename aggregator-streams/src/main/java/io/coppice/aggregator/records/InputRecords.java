@@ -47,7 +47,7 @@ public final class InputRecords {
    */
   public static RejectedRecord rejected(
       String topic, int partition, long offset, Fault fault, byte[] value) {
-    boolean fits = value != null && value.length <= Topic.LEAST_RECORD_BYTES - ENVELOPE_BYTES;
+    boolean fits = value != null && value.length <= Topic.MIN_RECORD_BYTES - ENVELOPE_BYTES;
     String detail = fault.detail();
     return new RejectedRecord(
         topic,

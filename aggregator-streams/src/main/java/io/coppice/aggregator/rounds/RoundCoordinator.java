@@ -15,7 +15,7 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunProgress;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.LedgerEntry;
@@ -303,7 +303,8 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
     if (find(runId).isPresent()) {
       throw unusable(RejectReason.DUPLICATE, "Run %s is already defined.", runId);
     }
-    Optional<String> fault = Rules.fault(run).or(() -> Rules.refusal(run));
+    Optional<String> fault =
+        DefinitionValidator.fault(run).or(() -> DefinitionValidator.refusal(run));
     if (fault.isPresent()) {
       throw unusable(RejectReason.MALFORMED, "%s", fault.get());
     }

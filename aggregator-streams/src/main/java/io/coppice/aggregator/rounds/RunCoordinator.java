@@ -91,7 +91,7 @@ final class RunCoordinator {
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   /** With larger weights, a mean of many updates would not be exact. */
-  private static final long MOST_SAMPLES = 1 << 29;
+  private static final long MAX_SAMPLES = 1 << 29;
 
   interface Ledger {
     void write(LedgerEntry entry, long at);
@@ -442,13 +442,13 @@ final class RunCoordinator {
     }
     if (joined.getSampleCount() < 1
         || joined.getMaxWeight() < 1
-        || joined.getMaxWeight() > MOST_SAMPLES) {
+        || joined.getMaxWeight() > MAX_SAMPLES) {
       throw unusable(
           RejectReason.MALFORMED,
           "sampleCount and maxWeight must be at least 1, not %d and %d; maxWeight at most %d.",
           joined.getSampleCount(),
           joined.getMaxWeight(),
-          MOST_SAMPLES);
+          MAX_SAMPLES);
     }
     if (key.hasRemaining() && !Signatures.isKey(key)) {
       throw unusable(

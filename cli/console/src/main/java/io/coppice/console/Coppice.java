@@ -2,6 +2,8 @@ package io.coppice.console;
 
 import io.coppice.agent.AgentProgram;
 import io.coppice.aggregator.AggregatorProgram;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.NearMiss;
 import io.coppice.console.access.AclsCommand;
 import io.coppice.console.access.KeysCommand;
 import io.coppice.console.audit.AuditCommand;
@@ -21,8 +23,6 @@ import io.coppice.console.tail.TailCommand;
 import io.coppice.keeper.KeeperProgram;
 import io.coppice.pruning.PruningProgram;
 import io.coppice.relay.RelayProgram;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.common.NearMiss;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
 import java.util.HashSet;

@@ -1,5 +1,7 @@
 package io.coppice.console;
 
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.Host;
 import io.coppice.host.HostServices;
@@ -7,8 +9,6 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.relay.Coalition;
-import io.coppice.common.Figures;
-import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;

@@ -5,7 +5,7 @@ import io.coppice.host.CoalitionDefaults;
 import io.coppice.host.Withdrawal;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
@@ -92,7 +92,7 @@ final class InviteCommand extends Subcommand {
         out.printf("%s is no longer invited.%n", name);
       }
     }
-    Optional<Log> log = openLog();
+    Optional<EventLog> log = openLog();
     boolean hasContinued =
         log.isPresent() && new Withdrawal(coalition, cluster(), out).continueRuns(log.get(), names);
     log.ifPresent(open -> CoalitionDefaults.stranded(coalition, open).forEach(out::println));
@@ -108,7 +108,7 @@ final class InviteCommand extends Subcommand {
         new ClusterOptions(), "--command-config=" + directory.resolve("cluster.properties"));
   }
 
-  private Optional<Log> openLog() throws InterruptedException {
+  private Optional<EventLog> openLog() throws InterruptedException {
     try {
       return Optional.of(cluster().open());
     } catch (UserError e) {

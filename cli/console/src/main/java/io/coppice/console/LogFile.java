@@ -31,7 +31,7 @@ final class LogFile {
 
   private static final LoggerContext CONTEXT = (LoggerContext) LoggerFactory.getILoggerFactory();
 
-  private static final long MOST_BYTES = 10 << 20;
+  private static final long MAX_BYTES = 10 << 20;
 
   private static FileAppender<ILoggingEvent> appender = new Limited();
 
@@ -43,7 +43,7 @@ final class LogFile {
     @Override
     protected synchronized void append(ILoggingEvent line) {
       File full = new File(getFile());
-      if (full.length() >= MOST_BYTES && full.renameTo(new File(full + ".1"))) {
+      if (full.length() >= MAX_BYTES && full.renameTo(new File(full + ".1"))) {
         try {
           openFile(getFile());
         } catch (IOException e) {

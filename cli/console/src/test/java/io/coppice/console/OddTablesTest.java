@@ -11,9 +11,9 @@ import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.planner.RunDraft;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
@@ -241,8 +241,8 @@ class OddTablesTest {
     Path first = directory.resolve("a.csv");
     Path second = directory.resolve("b.csv");
     Dataset fitted =
-        Datasets.open(second, Split.TRAIN).fit(Datasets.open(first, Split.TRAIN).spec());
-    float[] inputs = new float[fitted.imageSize()];
+        Datasets.open(second, Split.TRAIN).preprocess(Datasets.open(first, Split.TRAIN).spec());
+    float[] inputs = new float[fitted.sampleSize()];
     fitted.copySample(0, inputs, 0);
     assertThat(inputs).containsExactly(0, 1, 0, 0, 1, 0, 0);
     assertThat(fitted.label(0)).isOne();

@@ -16,9 +16,9 @@ final class OnnxRuntime {
 
   /** The logits of MNIST's images, by image and class. */
   static float[][] logits(Path onnx, Dataset data) throws OrtException {
-    float[] images = new float[data.size() * data.imageSize()];
+    float[] images = new float[data.size() * data.sampleSize()];
     for (int i = 0; i < data.size(); i++) {
-      data.copySample(i, images, i * data.imageSize());
+      data.copySample(i, images, i * data.sampleSize());
     }
     OrtEnvironment runtime = OrtEnvironment.getEnvironment();
     long[] shape = {data.size(), 1, 28, 28};

@@ -61,7 +61,7 @@ class PackagesTest {
         .should()
         .dependOnClassesThat()
         .haveNameMatching(
-            "java\\.(io|nio\\.file|net|time)\\.(?!LocalDate$).*|.*\\.(System|Log|PartnerHome|ConsentStore|ConsentPolicy)")
+            "java\\.(io|nio\\.file|net|time)\\.(?!LocalDate$).*|.*\\.(System|EventLog|PartnerHome|ConsentStore|ConsentPolicy)")
         .orShould()
         .callMethod(LocalDate.class, "now")
         .check(PRODUCT);
@@ -79,8 +79,8 @@ class PackagesTest {
             Repository.files()
                 .filter(file -> file.toString().matches(".*/src/main/java/.*\\.java"))
                 // The stable API keeps this class in a package that core/data describes.
-.filter(file -> !file.endsWith("DataFormatException.java"))
-.map(file -> file.resolveSibling("package-info.java"))
+                .filter(file -> !file.endsWith("DataFormatException.java"))
+                .map(file -> file.resolveSibling("package-info.java"))
                 .distinct())
         .isNotEmpty()
         .allMatch(Files::exists);

@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.view.RunView;
@@ -62,8 +62,8 @@ class PrunedRunTest {
         .isEqualTo(savings.at("/rows/3/pruned").asLong())
         .isLessThan(savings.at("/rows/3/unpruned").asLong() / 2);
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
-        PageServer page = PageServer.local(Log.of(cluster.config()))) {
-      Log log = Log.of(cluster.config());
+        PageServer page = PageServer.local(EventLog.of(cluster.config()))) {
+      EventLog log = EventLog.of(cluster.config());
       RunDefinition run = log.runs().getLast();
       assertThat(savings.at("/rows/0/pruned").asLong())
           .isCloseTo(uploadedBytes(log, run), withinPercentage(8));
@@ -75,11 +75,11 @@ class PrunedRunTest {
   }
 
   /** Of agents and keepers. */
-  private static long uploadedBytes(Log log, RunDefinition run) {
+  private static long uploadedBytes(EventLog log, RunDefinition run) {
     List<LogReader.Entry> entries = new ArrayList<>();
     try (LogReader reader = new LogReader(log.cluster())) {
       reader.followSince(List.of(Topic.UPDATES, Topic.SUBMISSIONS), RecordSource.START);
-      Log.readToEnd(reader, entries::add);
+      EventLog.readToEnd(reader, entries::add);
     }
     return entries.stream()
         .filter(entry -> LogKeys.isOfRun(entry.key(), run.id()))

@@ -49,7 +49,7 @@ class PipePredictionTest {
       TableOptions options =
           TableOptions.toPredict(directory, current.model().window(), Optional.empty());
       new PipePrediction(
-              new RecordPredictor(current, options, "The input", new AnswerCounts(), warnings),
+              new RecordPredictor(current, options, "The input", new PredictionMetrics(), warnings),
               new BufferedInputStream(in))
           .run(out, isJson, namesModel, () -> false);
     }

@@ -110,7 +110,7 @@ class VideoPredictionTest {
             Optional.of(new CurrentModel(ModelCard.of(model(data)))),
             source,
             new VideoOptions(Map.of(), false, Optional.empty(), Optional.empty()),
-            new AnswerCounts(),
+            new PredictionMetrics(),
             new PrintWriter(changes),
             new PrintWriter(err))) {
       video.run(rows, false, events, Duration.ofSeconds(5), () -> isStopped);

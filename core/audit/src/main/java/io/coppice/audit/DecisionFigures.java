@@ -1,7 +1,7 @@
 package io.coppice.audit;
 
 import io.coppice.learning.model.Mask;
-import io.coppice.run.policy.Decision;
+import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskPublished;
 import java.util.LinkedHashMap;
@@ -19,7 +19,7 @@ public final class DecisionFigures {
    * @param before the mask in force when the decision was made
    */
   public static Map<String, String> differences(
-      MaskPublished published, Mask before, Decision decided) {
+      MaskPublished published, Mask before, PruningDecision decided) {
     Map<String, String> differences = new LinkedHashMap<>();
     MaskDecisionFigures due = decided.changesSince(before);
     for (var field : MaskDecisionFigures.getClassSchema().getFields()) {

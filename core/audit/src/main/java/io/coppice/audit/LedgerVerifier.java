@@ -1,6 +1,7 @@
 package io.coppice.audit;
 
 import io.coppice.audit.ClosedRound.Rejection;
+import io.coppice.common.Failures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Agent;
 import io.coppice.run.ledger.LedgerEvent;
@@ -9,10 +10,9 @@ import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
-import io.coppice.run.settings.Rules;
-import io.coppice.schemas.Digests;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.common.Failures;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundOpened;
@@ -216,7 +216,7 @@ final class LedgerVerifier implements AutoCloseable {
       throw definitionViolation(record, event);
     }
     Failures.throwIf(
-        Rules.fault(run.definition()),
+        DefinitionValidator.fault(run.definition()),
         fault ->
             Violation.at(record, "event", "The definition should have been rejected: " + fault));
   }

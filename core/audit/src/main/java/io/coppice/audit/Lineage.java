@@ -5,9 +5,9 @@ import static io.coppice.common.Preconditions.checkArgument;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.Admission;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.settings.KnownNetwork;
@@ -48,7 +48,7 @@ public final class Lineage {
    *
    * @param earlier the definition that the caller has checked; a relay could swap it later
    */
-  public static Optional<String> fault(Log log, RunDefinition run, RunDefinition earlier)
+  public static Optional<String> fault(EventLog log, RunDefinition run, RunDefinition earlier)
       throws InterruptedException {
     Optional<String> untrusted = untrusted(run, earlier);
     if (untrusted.isPresent()) {
@@ -62,7 +62,8 @@ public final class Lineage {
   }
 
   /** Like {@link #fault}, but it reads no updates. So somebody else must check the weights. */
-  public static Optional<String> faultOfLedger(Log log, RunDefinition run, RunDefinition earlier) {
+  public static Optional<String> faultOfLedger(
+      EventLog log, RunDefinition run, RunDefinition earlier) {
     EarlierRound from = run.continuesFrom().orElseThrow();
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       checkRound(evidence, earlier, from);
@@ -77,7 +78,8 @@ public final class Lineage {
    * only after {@link #fault} has found nothing, unless all their owners trust the operator's
    * weights. These signatures stay in the log when runs are archived.
    */
-  public static boolean isConfirmedByKeepers(Log log, RunDefinition run, RunDefinition earlier) {
+  public static boolean isConfirmedByKeepers(
+      EventLog log, RunDefinition run, RunDefinition earlier) {
     if (run.hasDifferentialPrivacy() || faultOfLedger(log, run, earlier).isPresent()) {
       return false;
     }

@@ -1,8 +1,8 @@
 package io.coppice.audit;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -16,7 +16,7 @@ public final class LiveVerifier implements AutoCloseable {
   private final KafkaEvidence evidence;
   private final RunVerifier.Pass pass;
 
-  public LiveVerifier(Log log, RunDefinition run) {
+  public LiveVerifier(EventLog log, RunDefinition run) {
     evidence = KafkaEvidence.live(log, run);
     pass = RunVerifier.withoutCheckpoints(evidence, run, Optional.empty(), 1);
   }

@@ -9,8 +9,8 @@ import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.Decision;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskOrigin;
@@ -124,7 +124,7 @@ final class MaskVerifier implements AutoCloseable {
    * @throws Violation if the decision differs
    */
   void verifyDecision(FoldedRound round) {
-    Decision decision = decider.decide(round.outcome(run, run.cost(published)));
+    PruningDecision decision = decider.decide(round.outcome(run, run.cost(published)));
     compare(decision.mask(), "policy " + policy.name() + " chooses after round " + round.round());
     DecisionFigures.differences(published, round.mask(), decision)
         .forEach(

@@ -1,10 +1,10 @@
 package io.coppice.audit;
 
+import io.coppice.common.Failures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.LogRecord;
 import io.coppice.run.log.RecordCursor;
-import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.util.List;

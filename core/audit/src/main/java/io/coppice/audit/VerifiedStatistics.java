@@ -9,11 +9,11 @@ import io.coppice.run.RunModel;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.UnreadableLogException;
-import io.coppice.schemas.Digests;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Digests;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -32,23 +32,23 @@ public final class VerifiedStatistics {
   /**
    * @throws UserError if the run lacks a round, is archived, does not verify, or has no result
    */
-  public static TableStatistics of(Log log, RunDefinition run) throws InterruptedException {
+  public static TableStatistics of(EventLog log, RunDefinition run) throws InterruptedException {
     return read(log, run, last -> Statistics.read(run, SumAlgorithm.totals(run, last)));
   }
 
   /** The same for a run of noisy histograms. */
-  public static NoisyHistograms.Result histograms(Log log, RunDefinition run)
+  public static NoisyHistograms.Result histograms(EventLog log, RunDefinition run)
       throws InterruptedException {
     return read(log, run, last -> Histograms.read(run, SumAlgorithm.totals(run, last)));
   }
 
   /** The preprocessing that a run of any algorithm has found. Fails like {@link #of}. */
-  public static Optional<DataSpec> preprocessing(Log log, RunDefinition run)
+  public static Optional<DataSpec> preprocessing(EventLog log, RunDefinition run)
       throws InterruptedException {
     return read(log, run, last -> run.algorithm().preprocessing(run, last));
   }
 
-  private static <T> T read(Log log, RunDefinition run, Function<RunModel, T> result)
+  private static <T> T read(EventLog log, RunDefinition run, Function<RunModel, T> result)
       throws InterruptedException {
     log.checkNotArchived(run);
     try {
@@ -62,7 +62,7 @@ public final class VerifiedStatistics {
     }
   }
 
-  private static RunModel last(Log log, RunDefinition run) throws InterruptedException {
+  private static RunModel last(EventLog log, RunDefinition run) throws InterruptedException {
     for (Instant end = Instant.now().plus(LAST_AGGREGATE); ; Thread.sleep(POLL)) {
       try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
         String seal = Digests.hex(Lineage.round(evidence, run, run.lastRound()).getDigest());

@@ -1,6 +1,5 @@
 package io.coppice.common;
 
-
 /** The version, as the build wrote it. */
 public final class CoppiceVersion {
 

@@ -1,19 +1,19 @@
 package io.coppice.common;
 
 import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
-import java.nio.channels.FileChannel;
-import java.nio.file.AtomicMoveNotSupportedException;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.StandardCopyOption;
 
 /**
  * Writes files completely or not at all: first to a temporary file next to them, which is then
@@ -48,8 +48,11 @@ public final class WholeFile {
     Path part = file.resolveSibling(file.getFileName() + ".part");
     try {
       content.writeTo(part);
-      try { Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
-} catch (AtomicMoveNotSupportedException _) { Files.move(part, file, StandardCopyOption.REPLACE_EXISTING); }
+      try {
+        Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
+      } catch (AtomicMoveNotSupportedException _) {
+        Files.move(part, file, StandardCopyOption.REPLACE_EXISTING);
+      }
     } finally {
       Files.deleteIfExists(part);
     }
@@ -81,15 +84,17 @@ public final class WholeFile {
   }
 
   private static void flush(Path path) throws IOException {
-if (Files.isDirectory(path) && System.getProperty("os.name").startsWith("Windows")) {
-return; // Windows cannot open a directory
-}
-try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) { channel.force(true);
-} catch (NoSuchFileException _) {
-// It was deleted meanwhile.
-}}
+    if (Files.isDirectory(path) && System.getProperty("os.name").startsWith("Windows")) {
+      return; // Windows cannot open a directory
+    }
+    try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
+      channel.force(true);
+    } catch (NoSuchFileException _) {
+      // It was deleted meanwhile.
+    }
+  }
 
-private static FileAttribute<?>[] ownerOnly(Path file) {
+  private static FileAttribute<?>[] ownerOnly(Path file) {
     return file.getFileSystem().supportedFileAttributeViews().contains("posix")
         ? new FileAttribute<?>[] {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))

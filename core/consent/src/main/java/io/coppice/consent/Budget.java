@@ -2,12 +2,12 @@ package io.coppice.consent;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
-import io.coppice.schemas.Digests;
-import io.coppice.common.Figures;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.KeeperKeys;
 import java.util.LinkedHashMap;
 import java.util.List;

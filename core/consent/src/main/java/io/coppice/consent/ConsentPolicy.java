@@ -2,15 +2,15 @@ package io.coppice.consent;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
@@ -118,13 +118,13 @@ public final class ConsentPolicy {
    *
    * @throws RefusedException if the step needs the budget, and its file is unusable
    */
-  public Decision decide(RunDefinition run, RunFacts facts) {
+  public ConsentDecision decide(RunDefinition run, RunFacts facts) {
     boolean isCharged =
         run.hasDifferentialPrivacy()
             && (facts instanceof RunFacts.Data || facts instanceof RunFacts.Update);
     if (!isCharged) { // most steps change nothing, and need no writable disk
       ConsentState now = state();
-      Decision decision = ConsentRules.decide(run, now, facts);
+      ConsentDecision decision = ConsentRules.decide(run, now, facts);
       if (decision.state().equals(now)) {
         return decision;
       }
@@ -132,14 +132,14 @@ public final class ConsentPolicy {
     return store.exclusively(
         () -> {
           ConsentState before = isCharged ? state().with(store.budget()) : state();
-          Decision decision = ConsentRules.decide(run, before, facts);
+          ConsentDecision decision = ConsentRules.decide(run, before, facts);
           store.write(before, decision.state());
           return decision;
         });
   }
 
   /** Decides about a run's partners and definition. That may take an audit of an earlier run. */
-  public Decision decideStart(Log log, RunDefinition run) throws InterruptedException {
+  public ConsentDecision decideStart(EventLog log, RunDefinition run) throws InterruptedException {
     return decide(run, start(log, run));
   }
 
@@ -148,8 +148,11 @@ public final class ConsentPolicy {
    *
    * @param hasNewPeople see {@link PartnerData#hasNewPeople}; called only if it matters
    */
-  public Decision decideData(
-      Log log, RunDefinition run, Optional<ExpectedSchema> schema, BooleanSupplier hasNewPeople)
+  public ConsentDecision decideData(
+      EventLog log,
+      RunDefinition run,
+      Optional<ExpectedSchema> schema,
+      BooleanSupplier hasNewPeople)
       throws InterruptedException {
     ConsentState before = state();
     Optional<RunDefinition> statistics = statistics(log, run, before);
@@ -157,7 +160,7 @@ public final class ConsentPolicy {
     boolean areNew =
         RunConsent.Kind.of(run) == RunConsent.Kind.CONTINUED && hasNewPeople.getAsBoolean();
     LocalDate today = LocalDate.now(ZoneId.systemDefault());
-    Decision decision =
+    ConsentDecision decision =
         decide(run, new RunFacts.Data(start(log, run), schema, statistics, ended, areNew, today));
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
@@ -257,7 +260,7 @@ public final class ConsentPolicy {
   }
 
   /** Retires the keys that the relay no longer lists. */
-  void noteDepartures(RelayTransport relay, Log log) {
+  void noteDepartures(RelayTransport relay, EventLog log) {
     // In this order, because the owner may agree to a newcomer while the list is on its way.
     ConsentState before = state();
     if (before.terms().peers() instanceof Terms.Asked) {
@@ -284,12 +287,12 @@ public final class ConsentPolicy {
         });
   }
 
-  private RunFacts.Start start(Log log, RunDefinition run) throws InterruptedException {
+  private RunFacts.Start start(EventLog log, RunDefinition run) throws InterruptedException {
     ConsentState state = state();
     return ConsentRules.needsLink(run, state) ? link(log, run, state) : RunFacts.Start.UNCHECKED;
   }
 
-  private synchronized RunFacts.Start link(Log log, RunDefinition run, ConsentState state)
+  private synchronized RunFacts.Start link(EventLog log, RunDefinition run, ConsentState state)
       throws InterruptedException {
     if (!starts.containsKey(run.digest())) {
       Optional<RunDefinition> earlier = log.find(run.continuesFrom().map(EarlierRound::getRun));
@@ -310,7 +313,7 @@ public final class ConsentPolicy {
     return starts.get(run.digest());
   }
 
-  private Set<String> endedRuns(Log log) {
+  private Set<String> endedRuns(EventLog log) {
     return store
         .budget()
         .reservedRuns()
@@ -321,8 +324,8 @@ public final class ConsentPolicy {
   /**
    * The verified statistics that a run's preprocessing follows from, if they may spare a question.
    */
-  private static Optional<RunDefinition> statistics(Log log, RunDefinition run, ConsentState state)
-      throws InterruptedException {
+  private static Optional<RunDefinition> statistics(
+      EventLog log, RunDefinition run, ConsentState state) throws InterruptedException {
     if (run.countsRawValues()
         || run.definition().getModel() != null
         || state.preprocessing().entries().isEmpty()) {
@@ -341,7 +344,7 @@ public final class ConsentPolicy {
     return Optional.empty();
   }
 
-  private static boolean follows(Log log, RunDefinition run, RunDefinition statistics)
+  private static boolean follows(EventLog log, RunDefinition run, RunDefinition statistics)
       throws InterruptedException {
     try {
       return VerifiedStatistics.preprocessing(log, statistics).stream()

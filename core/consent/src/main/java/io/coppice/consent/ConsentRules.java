@@ -1,18 +1,18 @@
 package io.coppice.consent;
 
-import io.coppice.consent.Decision.Ask;
-import io.coppice.consent.Decision.Join;
-import io.coppice.consent.Decision.Objection;
-import io.coppice.consent.Decision.Refuse;
-import io.coppice.consent.Decision.Subject;
+import io.coppice.consent.ConsentDecision.Ask;
+import io.coppice.consent.ConsentDecision.Join;
+import io.coppice.consent.ConsentDecision.Objection;
+import io.coppice.consent.ConsentDecision.Refuse;
+import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.ExpectedSchema;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.Recipe;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.run.settings.Rules;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -48,12 +48,12 @@ public final class ConsentRules {
   }
 
   /** The same arguments always give the same decision. */
-  public static Decision decide(RunDefinition run, ConsentState state, RunFacts facts) {
+  public static ConsentDecision decide(RunDefinition run, ConsentState state, RunFacts facts) {
     ConsentRules rules = new ConsentRules(run, state);
     return rules.check(facts).orElseGet(() -> new Join(rules.state));
   }
 
-  private Optional<Decision> check(RunFacts facts) {
+  private Optional<ConsentDecision> check(RunFacts facts) {
     return switch (facts) {
       case RunFacts.Review _ -> coalition().or(this::answeredRun).or(this::answeredPreprocessing);
       case RunFacts.Start start -> coalition().or(this::namedDefinition).or(() -> recipe(start));
@@ -96,7 +96,7 @@ public final class ConsentRules {
 
   // Partners
 
-  private Optional<Decision> coalition() {
+  private Optional<ConsentDecision> coalition() {
     if (run.isPrivate()) {
       return demandedKeepers().or(this::memory).or(this::partners).or(this::keepers);
     }
@@ -107,7 +107,7 @@ public final class ConsentRules {
         run.id());
   }
 
-  private Optional<Decision> demandedKeepers() {
+  private Optional<ConsentDecision> demandedKeepers() {
     List<String> demanded =
         terms.peers() instanceof Terms.Listed listed ? listed.keepers() : List.of();
     return demanded.stream()
@@ -123,7 +123,7 @@ public final class ConsentRules {
   }
 
   /** What the owner knows better than the log. It also counts for runs that have begun. */
-  private Optional<Decision> memory() {
+  private Optional<ConsentDecision> memory() {
     boolean isLost = state.lostRuns().contains(run.id());
     Set<Partner> retired = sets.retired(run.partners());
     if (retired.isEmpty()) {
@@ -139,7 +139,7 @@ public final class ConsentRules {
         : ask(why, Subject.PARTNERS, run.partners());
   }
 
-  private Optional<Decision> rollback(boolean isFound) {
+  private Optional<ConsentDecision> rollback(boolean isFound) {
     return refuseIf(
         isFound,
         AbsenceReason.RESTORED,
@@ -151,7 +151,7 @@ public final class ConsentRules {
    * Sums with and without a partner allow a differencing attack, so owners agree to whole sets.
    * Under noise, it is enough that they know every key.
    */
-  private Optional<Decision> partners() {
+  private Optional<ConsentDecision> partners() {
     Set<Partner> all = run.partners();
     boolean isCovered = run.hasDifferentialPrivacy() && all.stream().allMatch(state::knows);
     Optional<Boolean> answer =
@@ -164,7 +164,7 @@ public final class ConsentRules {
     return agreement(Subject.PARTNERS, all, answer);
   }
 
-  private Optional<Decision> sum(Set<Partner> partners) {
+  private Optional<ConsentDecision> sum(Set<Partner> partners) {
     if (run.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
@@ -175,7 +175,7 @@ public final class ConsentRules {
     return agreement(Subject.PARTNERS, partners, answer);
   }
 
-  private Optional<Decision> keepers() {
+  private Optional<ConsentDecision> keepers() {
     if (!terms.reliesOnOthers(run)) {
       return Optional.empty();
     }
@@ -190,7 +190,7 @@ public final class ConsentRules {
   }
 
   /** A partner without a keeper cannot halt a run, so its agent checks before each update. */
-  private Optional<Decision> unkept() {
+  private Optional<ConsentDecision> unkept() {
     return terms.reliesOnOthers(run) ? memory().or(this::keepers) : Optional.empty();
   }
 
@@ -198,7 +198,7 @@ public final class ConsentRules {
    * The operator may pretend any outage. So the keeper that the owner trusts must be in the round,
    * and one round never gets updates for two sets of keepers.
    */
-  private Optional<Decision> roundKeepers(int round, Map<String, KeeperKeys> keepers) {
+  private Optional<ConsentDecision> roundKeepers(int round, Map<String, KeeperKeys> keepers) {
     if (!run.mayLackKeepers()) {
       return Optional.empty();
     }
@@ -218,7 +218,7 @@ public final class ConsentRules {
         isKept ? "you have sent it for other keepers before" : "it lacks a keeper that you need");
   }
 
-  private Optional<Decision> agreement(
+  private Optional<ConsentDecision> agreement(
       Subject subject, Set<Partner> partners, Optional<Boolean> answer) {
     if (answer.orElse(false)) {
       return Optional.empty();
@@ -233,7 +233,7 @@ public final class ConsentRules {
 
   // The definition
 
-  private Optional<Decision> namedDefinition() {
+  private Optional<ConsentDecision> namedDefinition() {
     return terms
         .definition()
         .filter(named -> !run.digest().startsWith(named))
@@ -247,12 +247,12 @@ public final class ConsentRules {
                     named));
   }
 
-  private Optional<Decision> recipe(RunFacts.Start start) {
+  private Optional<ConsentDecision> recipe(RunFacts.Start start) {
     if (!run.isPrivate() || run.hasDifferentialPrivacy()) {
       return Optional.empty(); // noise protects the samples against any settings and weights
     }
     return (checksLink() ? link(start) : foreignWeights())
-        .or(() -> Rules.refusal(run.definition()).flatMap(this::decline))
+        .or(() -> DefinitionValidator.refusal(run.definition()).flatMap(this::decline))
         .or(this::samplesPerRound);
   }
 
@@ -278,7 +278,7 @@ public final class ConsentRules {
   }
 
   /** Invented partners could have trained any weights. */
-  private Optional<Decision> link(RunFacts.Start start) {
+  private Optional<ConsentDecision> link(RunFacts.Start start) {
     String subject =
         "Run %s continues run %s".formatted(run.id(), run.continuesFrom().orElseThrow().getRun());
     if (start.earlier().isEmpty()) {
@@ -299,7 +299,7 @@ public final class ConsentRules {
   }
 
   /** An owner who can be asked decides about them with the recipe. */
-  private Optional<Decision> foreignWeights() {
+  private Optional<ConsentDecision> foreignWeights() {
     boolean isTrusted =
         terms.weights() == Terms.Weights.ANY
             || terms.definition().isPresent()
@@ -313,7 +313,7 @@ public final class ConsentRules {
         shortDigest());
   }
 
-  private Optional<Decision> samplesPerRound() {
+  private Optional<ConsentDecision> samplesPerRound() {
     var training = run.definition().getTraining();
     long used = (long) training.getLocalSteps() * training.getBatchSize();
     return run.hasExactSums() // these are over all samples
@@ -322,7 +322,7 @@ public final class ConsentRules {
             AbsenceReason.CONSENT, "Run " + run.id() + " uses only %d samples of an agent", used);
   }
 
-  private Optional<Decision> enough(AbsenceReason reason, String what, long found) {
+  private Optional<ConsentDecision> enough(AbsenceReason reason, String what, long found) {
     return refuseIf(
         found < terms.samples(),
         reason,
@@ -338,7 +338,7 @@ public final class ConsentRules {
   // The use of the data
 
   /** Notes all that is new about a run at once, so that one question can cover it. */
-  private Optional<Decision> askedUse(RunFacts.Data data) {
+  private Optional<ConsentDecision> askedUse(RunFacts.Data data) {
     RunConsent before = state.runs();
     if (run.isPrivate() && !run.hasDifferentialPrivacy()) {
       state = state.with(before.consider(run, data, terms));
@@ -346,7 +346,7 @@ public final class ConsentRules {
     boolean isWaiting = !run.hasDifferentialPrivacy() && answeredRun().isPresent();
     RunConsent after = state.runs();
     state = state.with(before); // a run that cannot start uses up no consent
-    Optional<Decision> unfit =
+    Optional<ConsentDecision> unfit =
         data.schema().flatMap(schema -> preprocessing(schema, data.statistics()));
     if (unfit.isPresent() && !isWaiting) {
       return unfit;
@@ -355,7 +355,7 @@ public final class ConsentRules {
     return isWaiting ? answeredRun() : run.isPrivate() ? Optional.empty() : requiredNoise();
   }
 
-  private Optional<Decision> answeredRun() {
+  private Optional<ConsentDecision> answeredRun() {
     List<RunConsent.Concern> concerns = state.runs().concerns(run, terms);
     boolean isDeclined = state.runs().isDeclined(run);
     if (concerns.isEmpty() && (!isDeclined || run.hasDifferentialPrivacy())) {
@@ -379,7 +379,7 @@ public final class ConsentRules {
     return ask(why, Subject.RUN, Set.of());
   }
 
-  private Optional<Decision> fixedUse(RunFacts.Data data) {
+  private Optional<ConsentDecision> fixedUse(RunFacts.Data data) {
     boolean isChecked = !terms.allowsOpenRuns() && terms.definition().isEmpty();
     return requiredNoise()
         .or(this::namedCounts)
@@ -387,7 +387,7 @@ public final class ConsentRules {
         .or(() -> data.schema().filter(_ -> isChecked).flatMap(this::usualPreprocessing));
   }
 
-  private Optional<Decision> usualRecipe() {
+  private Optional<ConsentDecision> usualRecipe() {
     List<String> deviations =
         run.hasDifferentialPrivacy() || terms.trustsRecipes() ? List.of() : Recipe.deviations(run);
     return refuseIf(
@@ -401,7 +401,7 @@ public final class ConsentRules {
   }
 
   /** Counts may lack noise, even if the training after them has it. */
-  private Optional<Decision> namedCounts() {
+  private Optional<ConsentDecision> namedCounts() {
     return refuseIf(
         run.countsRawValues()
             && !run.hasDifferentialPrivacy()
@@ -411,7 +411,7 @@ public final class ConsentRules {
         run.id());
   }
 
-  private Optional<Decision> preprocessing(
+  private Optional<ConsentDecision> preprocessing(
       ExpectedSchema schema, Optional<RunDefinition> statistics) {
     try {
       state = state.with(state.preprocessing().consider(run, schema, statistics));
@@ -422,7 +422,7 @@ public final class ConsentRules {
     return answeredPreprocessing();
   }
 
-  private Optional<Decision> usualPreprocessing(ExpectedSchema schema) {
+  private Optional<ConsentDecision> usualPreprocessing(ExpectedSchema schema) {
     List<String> differences =
         run.countsRawValues() && !run.hasDifferentialPrivacy()
             ? schema.differencesOfStatistics(run.dataSpec())
@@ -436,7 +436,7 @@ public final class ConsentRules {
         run.digest());
   }
 
-  private Optional<Decision> answeredPreprocessing() {
+  private Optional<ConsentDecision> answeredPreprocessing() {
     if (!state.preprocessing().needsYes(run)) {
       return Optional.empty();
     }
@@ -452,7 +452,7 @@ public final class ConsentRules {
 
   // Differential privacy
 
-  private Optional<Decision> requiredNoise() {
+  private Optional<ConsentDecision> requiredNoise() {
     return refuseIf(
         !run.hasDifferentialPrivacy() && terms.requiresNoise(),
         AbsenceReason.BUDGET,
@@ -460,7 +460,7 @@ public final class ConsentRules {
         run.id());
   }
 
-  private Optional<Decision> reserve(RunFacts.Data data) {
+  private Optional<ConsentDecision> reserve(RunFacts.Data data) {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
@@ -488,13 +488,13 @@ public final class ConsentRules {
    * People were admitted to a run at the price that it had reserved. If an operator makes it
    * dearer, all runs count for everybody.
    */
-  private Optional<Decision> spend(int round, Map<String, KeeperKeys> keepers) {
+  private Optional<ConsentDecision> spend(int round, Map<String, KeeperKeys> keepers) {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
     Budget changed = state.budget().spend(run, keepers, round);
     boolean isPaid = changed.isPerPerson(run) && changed.isWithin(state.budget(), run);
-    Optional<Decision> refusal =
+    Optional<ConsentDecision> refusal =
         excess(changed, isPaid ? changed.needed(run) : changed.common(false));
     if (refusal.isEmpty()) {
       state = state.with(changed);
@@ -506,7 +506,7 @@ public final class ConsentRules {
     return terms.limit().filter(limit -> muSquared <= limit.muSquared()).isPresent();
   }
 
-  private Optional<Decision> excess(Budget budget, double needed) {
+  private Optional<ConsentDecision> excess(Budget budget, double needed) {
     return terms
         .limit()
         .map(limit -> budget.excess(run, needed, limit))
@@ -526,20 +526,20 @@ public final class ConsentRules {
   }
 
   /** Options are fixed answers, so their owner is never asked. */
-  private Optional<Decision> ask(Objection why, Subject subject, Set<Partner> partners) {
+  private Optional<ConsentDecision> ask(Objection why, Subject subject, Set<Partner> partners) {
     return Optional.of(isAsked() ? new Ask(state, why, subject, partners) : new Refuse(state, why));
   }
 
-  private Optional<Decision> decline(String sentence) {
+  private Optional<ConsentDecision> decline(String sentence) {
     return refuse(AbsenceReason.CONSENT, "%s", sentence);
   }
 
-  private Optional<Decision> refuseIf(
+  private Optional<ConsentDecision> refuseIf(
       boolean applies, AbsenceReason reason, String format, Object... values) {
     return applies ? refuse(reason, format, values) : Optional.empty();
   }
 
-  private Optional<Decision> refuse(AbsenceReason reason, String format, Object... values) {
+  private Optional<ConsentDecision> refuse(AbsenceReason reason, String format, Object... values) {
     return Optional.of(
         new Refuse(state, new Objection(reason, String.format(Locale.ROOT, format, values))));
   }

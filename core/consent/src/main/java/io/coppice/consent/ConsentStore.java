@@ -2,12 +2,12 @@ package io.coppice.consent;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.WholeFile;
 import io.coppice.run.RefusedException;
-import io.coppice.schemas.Digests;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.common.WholeFile;
+import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;

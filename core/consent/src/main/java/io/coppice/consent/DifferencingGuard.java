@@ -40,7 +40,7 @@ import java.util.stream.Stream;
  */
 public final class DifferencingGuard {
 
-  private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
+  private static final int MIN = DisclosureLimits.MIN_SAMPLES;
 
   private static final String ALL = "samples.txt";
   private static final String MAPPED = "samples-mapped.txt";
@@ -64,10 +64,10 @@ public final class DifferencingGuard {
    * @throws DataFormatException if their rows cannot be compared with those that were used
    */
   public DifferencingGuard(PartnerHome home, Dataset data) {
-    this(home, data, LEAST, ALL, () -> titles(data));
+    this(home, data, MIN, ALL, () -> titles(data));
     if (TableSamples.of(data).filter(TableSamples::hasMappedWords).isPresent()
         || Files.exists(home.file(MAPPED))) {
-      mapped = Optional.of(new DifferencingGuard(home, data, LEAST, MAPPED, () -> columns));
+      mapped = Optional.of(new DifferencingGuard(home, data, MIN, MAPPED, () -> columns));
     }
   }
 
@@ -79,7 +79,7 @@ public final class DifferencingGuard {
     this(
         home,
         data,
-        LEAST,
+        MIN,
         prefix + hash(columns(run)) + ".txt",
         () ->
             Stream.concat(
@@ -146,7 +146,7 @@ public final class DifferencingGuard {
                 new DifferencingGuard(
                     home,
                     own,
-                    RareValueSuppression.LEAST_PEOPLE,
+                    RareValueSuppression.MIN_PEOPLE,
                     "class-" + hash(own.className(0)) + ".txt",
                     List::of))
         .toList();

@@ -1,5 +1,7 @@
 package io.coppice.consent;
 
+import io.coppice.common.Figures;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notes;
@@ -11,11 +13,9 @@ import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.data.table.TableSamples;
 import io.coppice.learning.data.table.ValueGroup;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import java.io.File;
 import java.io.IOException;
@@ -36,7 +36,7 @@ import java.util.stream.Stream;
 /** A partner's file or directory. It is read again when it has changed. */
 public final class LocalDataSource implements PartnerData {
 
-  private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
+  private static final int MIN = DisclosureLimits.MIN_SAMPLES;
 
   /** Files that have not changed for this long count as complete when a run starts. */
   private static final Duration REST = Duration.ofSeconds(2);
@@ -123,11 +123,11 @@ public final class LocalDataSource implements PartnerData {
     Dataset usable = usable(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
     // 50.
-    if (usable.people() < LEAST && !home.hasConsented() && home.limit().isEmpty()) {
+    if (usable.people() < MIN && !home.hasConsented() && home.limit().isEmpty()) {
       throw new DataFormatException(
           "%s has %d samples of different people; a private run needs at least %d, or the"
               + " sum could show them.%s",
-          path, usable.people(), LEAST, usable.aboutPeople());
+          path, usable.people(), MIN, usable.aboutPeople());
     }
     Dataset chosen = new DifferencingGuard(home, data).choose(usable);
     String columns =
@@ -154,7 +154,7 @@ public final class LocalDataSource implements PartnerData {
                   run,
                   chosen.size(),
                   all.size(),
-                  LEAST,
+                  MIN,
                   all.height() > 1 ? " (five per class, if only the last layer is trained)" : ""));
     }
   }
@@ -230,7 +230,7 @@ public final class LocalDataSource implements PartnerData {
       if (parts.isHeldOut()) {
         return Optional.empty();
       }
-      run.fit(parts.test());
+      run.preprocess(parts.test());
       return Optional.of(parts.test());
     } catch (DataFormatException e) {
       say.accept("Run " + run.id() + " is compared without test data: " + e.getMessage());
@@ -255,7 +255,7 @@ public final class LocalDataSource implements PartnerData {
   @Override
   public synchronized boolean hasNewPeople() {
     Dataset data = newest.train();
-    return new DifferencingGuard(home, data).used(usable(data), false).people() >= LEAST;
+    return new DifferencingGuard(home, data).used(usable(data), false).people() >= MIN;
   }
 
   /**
@@ -309,7 +309,8 @@ public final class LocalDataSource implements PartnerData {
         new ExpectedSchema(data).checkTitlesOfStatistics(run.dataSpec());
         return Optional.empty();
       }
-      return DisclosureLimits.scalingFault(AgentData.of(data).fit(run).train(), run.definition());
+      return DisclosureLimits.scalingFault(
+          AgentData.of(data).preprocess(run).train(), run.definition());
     } catch (IllegalArgumentException e) {
       return Optional.of(e.getMessage());
     }
@@ -346,13 +347,13 @@ public final class LocalDataSource implements PartnerData {
 
   private boolean mayCount(RunDefinition run, Dataset chosen) {
     ValueGroup.leftOut(chosen, run.dataSpec(), true).forEach(note -> tell(run, note));
-    return chosen.people() >= LEAST;
+    return chosen.people() >= MIN;
   }
 
   private boolean mayTrain(RunDefinition run, Dataset data, Dataset chosen) {
     Dataset used = RareValueSuppression.protect(chosen);
     news(data, used).forEach(note -> tell(run, note));
-    return RareValueSuppression.people(chosen) >= LEAST
+    return RareValueSuppression.people(chosen) >= MIN
         && DisclosureLimits.scalingFault(used, run.definition()).isEmpty();
   }
 

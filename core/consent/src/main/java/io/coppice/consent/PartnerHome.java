@@ -3,17 +3,17 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
-import io.coppice.run.log.Log;
+import io.coppice.common.LockFile;
+import io.coppice.common.WholeFile;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.user.UserError;
-import io.coppice.common.LockFile;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
-import io.coppice.common.WholeFile;
 import io.coppice.schemas.keys.KeyFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -158,11 +158,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /** Reaches the log: redeems the invitation with the first call, and renews the voucher later. */
-  public Log connect(Invitation invitation, Membership member) {
+  public EventLog connect(Invitation invitation, Membership member) {
     invitation.redeem(member, Voucher.agentOf(partner, key()));
     write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
     write(INVITATION, invitation.text()); // people delete what they have downloaded
-    return Log.of(member.cluster());
+    return EventLog.of(member.cluster());
   }
 
   /** Where the partner's data were last time. */

@@ -1,13 +1,13 @@
 package io.coppice.consent;
 
+import io.coppice.common.PlainText;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
-import io.coppice.schemas.Digests;
-import io.coppice.common.PlainText;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.DataDefinition;
+import io.coppice.schemas.Digests;
 import java.nio.ByteBuffer;
 import java.util.Comparator;
 import java.util.List;

@@ -1,12 +1,12 @@
 package io.coppice.consent;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.nn.LayerSpec;
 import io.coppice.run.RunDefinition;
-import io.coppice.common.Figures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -1,21 +1,21 @@
 package io.coppice.consent;
 
-import io.coppice.run.log.Log;
+import io.coppice.common.Figures;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayTransport;
-import io.coppice.schemas.Digests;
-import io.coppice.common.Figures;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
-import io.coppice.service.Chores;
 import io.coppice.service.Health;
+import io.coppice.service.PeriodicTasks;
 import io.coppice.service.RunService;
 import io.coppice.service.Service;
 import java.nio.ByteBuffer;
@@ -55,11 +55,11 @@ public final class RollbackDetector implements AutoCloseable {
       List.of(Topic.RUNS, Topic.ROUNDS, Topic.SUBMISSIONS, Topic.AGGREGATES, Topic.MASKS);
 
   private final PartnerHome home;
-  private final Log log;
+  private final EventLog log;
   private final ConsentPolicy consent;
   private final Optional<RelayTransport> relay;
   private final RecordSource source;
-  private final Chores chores;
+  private final PeriodicTasks chores;
   private final Consumer<String> say;
 
   /** By run. Before the first round, the digest of the definition takes the seal's place. */
@@ -86,14 +86,14 @@ public final class RollbackDetector implements AutoCloseable {
    * @param startOver runs once the log is compared with the file: at first, and after each rollback
    */
   public RollbackDetector(
-      ConsentPolicy consent, Log log, Consumer<String> say, Runnable startOver) {
+      ConsentPolicy consent, EventLog log, Consumer<String> say, Runnable startOver) {
     this.consent = consent;
     this.home = consent.home().orElseThrow();
     this.log = log;
     this.say = say;
     relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
     source = Transport.of(log.cluster()).source();
-    chores = new Chores(say);
+    chores = new PeriodicTasks(say);
     chores.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
         one -> chores.every(Duration.ofSeconds(1), () -> one.awaitNews(chores::isClosed)));
@@ -102,7 +102,7 @@ public final class RollbackDetector implements AutoCloseable {
   /**
    * Starts an agent or a keeper. If its owner has a directory, it starts over after each rollback.
    */
-  public static Service guard(RunService service, ConsentPolicy consent, Log log) {
+  public static Service guard(RunService service, ConsentPolicy consent, EventLog log) {
     if (consent.home().isEmpty()) {
       service.start();
       return service;

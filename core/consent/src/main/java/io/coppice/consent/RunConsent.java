@@ -1,7 +1,7 @@
 package io.coppice.consent;
 
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.Recipe;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.KnownNetwork;
 import java.time.LocalDate;
 import java.util.ArrayList;

@@ -84,7 +84,7 @@ public record Terms(
         weights,
         trustsRecipes,
         Optional.empty(),
-        DisclosureLimits.LEAST_SAMPLES,
+        DisclosureLimits.MIN_SAMPLES,
         limit,
         Optional.empty());
   }

@@ -2,14 +2,14 @@ package io.coppice.consent;
 
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
-import io.coppice.run.Choice;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.NoiseDefaults;
 import io.coppice.planner.RunDraft;
 import io.coppice.planner.TrainingDefaults;
+import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
@@ -127,11 +127,11 @@ final class Clinic {
   }
 
   /** Lets the agent look at a run, whose link to an earlier one has been verified. */
-  Decision decide(RunDefinition run, String... ended) {
+  ConsentDecision decide(RunDefinition run, String... ended) {
     LocalDataSource data = data();
     RunFacts.Start verified =
         new RunFacts.Start(Optional.of(run), Optional.empty(), operatorSeries);
-    Decision decision =
+    ConsentDecision decision =
         consent()
             .decide(
                 run,
@@ -142,10 +142,10 @@ final class Clinic {
                     Set.of(ended),
                     data.hasNewPeople(),
                     today));
-    if (decision instanceof Decision.Join
+    if (decision instanceof ConsentDecision.Join
         && run.algorithm().trainsNetwork()
         && run.isComputable()) {
-      var _ = data.samplesFor(run).fit(run); // it remembers who was used
+      var _ = data.samplesFor(run).preprocess(run); // it remembers who was used
     }
     return decision;
   }

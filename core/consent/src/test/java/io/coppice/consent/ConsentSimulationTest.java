@@ -3,8 +3,8 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.coppice.consent.PartnerSets.Word;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.consent.PartnerSets.Word;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.settings.DisclosureLimits;
@@ -106,7 +106,7 @@ class ConsentSimulationTest {
                 Terms.Weights.VERIFIED,
                 false,
                 Optional.of(new Budget.Limit(LIMIT, false))));
-    private CohortHistory cohorts = new CohortHistory(DisclosureLimits.LEAST_SAMPLES, Stream.of());
+    private CohortHistory cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, Stream.of());
     private final Map<String, BitSet> joined = new HashMap<>();
     private final BitSet people = new BitSet();
 
@@ -235,7 +235,7 @@ class ConsentSimulationTest {
               state.preprocessing(),
               RunConsent.parse(state.runs().lines().toList()),
               Budget.parse(state.budget().text().lines().toList()));
-      cohorts = new CohortHistory(DisclosureLimits.LEAST_SAMPLES, cohorts.lines());
+      cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, cohorts.lines());
       joined.clear();
     }
 
@@ -345,13 +345,13 @@ class ConsentSimulationTest {
     }
 
     private boolean allows(RunDefinition run, RunFacts step) {
-      Decision decision = ConsentRules.decide(run, state, step);
+      ConsentDecision decision = ConsentRules.decide(run, state, step);
       assertThat(ConsentRules.decide(run, state, step)).isEqualTo(decision);
       state = decision.state();
       decision.objection().ifPresent(why -> reached.add(why.reason().name()));
-      if (decision instanceof Decision.Ask ask) {
+      if (decision instanceof ConsentDecision.Ask ask) {
         assertThat(canAsk).isTrue();
-        if (ask.subject() == Decision.Subject.RUN) { // this owner never raises its limit
+        if (ask.subject() == ConsentDecision.Subject.RUN) { // this owner never raises its limit
           boolean agrees = !run.hasDifferentialPrivacy() && random.nextInt(4) > 0;
           state = state.with(state.runs().withAnswer(run, agrees));
           if (agrees) {
@@ -364,7 +364,7 @@ class ConsentSimulationTest {
           state = state.with(state.sets().with(Word.NO, ask.partners()));
         }
       }
-      return decision instanceof Decision.Join;
+      return decision instanceof ConsentDecision.Join;
     }
 
     private void checkSum(RunDefinition run, Set<Partner> contributors) {

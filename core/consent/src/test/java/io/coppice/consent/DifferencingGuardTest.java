@@ -244,7 +244,7 @@ class DifferencingGuardTest {
   private static double likeness(Dataset before, Dataset after, Dataset digits, int digit) {
     float[] one = gradient(before);
     float[] other = gradient(after);
-    float[] image = new float[digits.imageSize()];
+    float[] image = new float[digits.sampleSize()];
     digits.copySample(digit, image, 0);
     double best = 0;
     for (int neuron = 0; neuron < 10; neuron++) {
@@ -265,7 +265,7 @@ class DifferencingGuardTest {
 
   /** Of a linear layer with weights 0 under the cross entropy, as a mean over the samples. */
   private static float[] gradient(Dataset data) {
-    float[] image = new float[data.imageSize()];
+    float[] image = new float[data.sampleSize()];
     float[] mean = new float[10 * image.length];
     for (int sample = 0; sample < data.size(); sample++) {
       data.copySample(sample, image, 0);

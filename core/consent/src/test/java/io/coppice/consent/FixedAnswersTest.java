@@ -8,9 +8,9 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.statistics.StatisticsQuery;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
-import io.coppice.planner.RunDraft;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -67,9 +67,9 @@ class FixedAnswersTest {
             samples,
             Optional.of(Budget.Limit.NONE),
             countingRuns);
-    Decision decision =
+    ConsentDecision decision =
         ConsentRules.decide(RunDefinition.of(defined, 0), ConsentState.of(terms), step);
-    assertThat(decision).isNotInstanceOf(Decision.Ask.class);
+    assertThat(decision).isNotInstanceOf(ConsentDecision.Ask.class);
     return decision.objection().map(why -> why.reason() + ": " + why.sentence()).orElse("");
   }
 

@@ -71,7 +71,7 @@ class OtherPartnersTest {
     return RunDefinition.of(hasDifferentialPrivacy ? Partners.withNoise(run, 8) : run, 0);
   }
 
-  private static String outcome(Decision decision) {
+  private static String outcome(ConsentDecision decision) {
     return decision.objection().map(found -> found.reason().name()).orElse("yes");
   }
 

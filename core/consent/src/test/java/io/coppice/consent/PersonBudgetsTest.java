@@ -6,13 +6,13 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.training.LocalTrainer;
+import io.coppice.planner.NoiseDefaults;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.planner.NoiseDefaults;
-import io.coppice.planner.RunDraft;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.MaskPublished;
@@ -64,7 +64,7 @@ class PersonBudgetsTest {
             .data()
             .samplesFor(run)
             .choosing(all -> clinic.consent().withinBudgets(run, all))
-            .fit(run)
+            .preprocess(run)
             .train();
     assertThat(data.size()).as("all are computed").isEqualTo(exported.length);
     return IntStream.range(0, data.size())
@@ -73,7 +73,7 @@ class PersonBudgetsTest {
         .collect(Collectors.toSet());
   }
 
-  private Decision send(RunDefinition run, int round, int keeperKey) {
+  private ConsentDecision send(RunDefinition run, int round, int keeperKey) {
     KeeperKeys key = new KeeperKeys(ByteBuffer.allocate(4).putInt(0, keeperKey), null, null);
     var keepers = run.keepers().stream().collect(Collectors.toMap(name -> name, _ -> key));
     return clinic.consent().decide(run, new RunFacts.Update(round, keepers));
@@ -146,12 +146,13 @@ class PersonBudgetsTest {
     clinic.options("");
     train(clinic.run("first", "privacy.epsilon=7.5"));
     RunDefinition histograms = clinic.histograms("second-statistics", QUARTER);
-    assertThat(clinic.decide(histograms)).isInstanceOf(Decision.Ask.class);
+    assertThat(clinic.decide(histograms)).isInstanceOf(ConsentDecision.Ask.class);
     clinic.home.rememberLimit(clinic.consent().state().runs().details(histograms).getFirst());
     clinic.decide(histograms).enforce();
     send(histograms, 0, 1).enforce();
     RunDraft training = NoiseDefaults.afterHistograms(clinic.draft(QUARTER));
-    assertThat(clinic.decide(clinic.define("second", training))).isInstanceOf(Decision.Join.class);
+    assertThat(clinic.decide(clinic.define("second", training)))
+        .isInstanceOf(ConsentDecision.Join.class);
   }
 
   @Test
@@ -162,11 +163,11 @@ class PersonBudgetsTest {
       train(clinic.run("b" + options.length(), QUARTER));
     }
     export(IntStream.range(200, 400), 0);
-    assertThat(clinic.decide(clinic.run("fifth", QUARTER))).isInstanceOf(Decision.Ask.class);
+    assertThat(clinic.decide(clinic.run("fifth", QUARTER))).isInstanceOf(ConsentDecision.Ask.class);
     clinic.options("identifier: patient");
     assertThat(clinic.decide(clinic.run("fifth", QUARTER)))
         .as("nobody knows who was in the earlier runs")
-        .isInstanceOf(Decision.Ask.class);
+        .isInstanceOf(ConsentDecision.Ask.class);
   }
 
   @Test
@@ -186,7 +187,7 @@ class PersonBudgetsTest {
     assertThat(used(more)).isEmpty();
     clinic.options("");
     assertThat(used(more)).isEmpty();
-    assertThat(clinic.decide(clinic.run("other", QUARTER))).isInstanceOf(Decision.Ask.class);
+    assertThat(clinic.decide(clinic.run("other", QUARTER))).isInstanceOf(ConsentDecision.Ask.class);
   }
 
   @Test

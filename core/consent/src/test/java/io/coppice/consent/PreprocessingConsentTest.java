@@ -2,17 +2,17 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.run.RefusedException;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;
@@ -138,7 +138,8 @@ class PreprocessingConsentTest {
     return run(data, "privacy=true");
   }
 
-  private static Decision decide(Site site, RunDefinition run, Optional<RunDefinition> statistics) {
+  private static ConsentDecision decide(
+      Site site, RunDefinition run, Optional<RunDefinition> statistics) {
     return site.consent.decide(
         run,
         new RunFacts.Data(
@@ -152,7 +153,7 @@ class PreprocessingConsentTest {
 
   private Dataset samples(Site site, RunDefinition run) {
     decide(site, run, Optional.empty()).enforce();
-    return site.data.samplesFor(run).fit(run).train();
+    return site.data.samplesFor(run).preprocess(run).train();
   }
 
   @Test

@@ -37,11 +37,11 @@ class RunConsentTest {
 
   /** None if the agent takes part. A second terminal must find the same question. */
   private List<RunConsent.Concern> question(RunDefinition run) {
-    Decision decision = clinic.decide(run);
+    ConsentDecision decision = clinic.decide(run);
     ConsentState state = clinic.consent().state();
     List<RunConsent.Concern> concerns = state.runs().concerns(run, state.terms());
     assertThat(decision)
-        .isInstanceOf(concerns.isEmpty() ? Decision.Join.class : Decision.Ask.class);
+        .isInstanceOf(concerns.isEmpty() ? ConsentDecision.Join.class : ConsentDecision.Ask.class);
     assertThat(clinic.consent().decide(run, new RunFacts.Review()).objection())
         .isEqualTo(decision.objection());
     return concerns;

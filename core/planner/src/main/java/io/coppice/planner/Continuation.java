@@ -266,7 +266,7 @@ public final class Continuation {
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
     }
-    if (rounds < UnitPruning.LEAST_ROUNDS) {
+    if (rounds < UnitPruning.MIN_ROUNDS) {
       notes.accept("The model keeps its present size, because too few rounds are left to prune.");
       return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
     }

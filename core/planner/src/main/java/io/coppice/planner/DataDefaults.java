@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 /** Derives settings from data: how agents prepare it, and the network's input. */
 public final class DataDefaults {
 
-  private static final int LEAST_PUBLISHED = 20;
+  private static final int MIN_PUBLISHED = 20;
 
   /** The longer side of a photo has at least so many pixels. Digits and icons have fewer. */
   private static final int PHOTO = 48;
@@ -141,7 +141,7 @@ public final class DataDefaults {
     }
     // One less leaves room for the rounding.
     double least =
-        Moments.rounded(Collections.max(spec.shares()) / (DisclosureLimits.MOST_UNEVEN - 1), 3);
+        Moments.rounded(Collections.max(spec.shares()) / (DisclosureLimits.MAX_UNEVEN - 1), 3);
     return spec.with(
         spec.classes(), spec.shares().stream().map(share -> Math.max(share, least)).toList());
   }
@@ -181,10 +181,10 @@ public final class DataDefaults {
     StatisticsQuery query =
         StatisticsQuery.of(
             data, draft.data("target").target().map(proposed::predicting).orElse(proposed));
-    if (query.spec().columns().size() > StatisticsQuery.MOST_COLUMNS) {
+    if (query.spec().columns().size() > StatisticsQuery.MAX_COLUMNS) {
       notes.accept(
           "Warning: Statistics take at most %,d columns. %s"
-              .formatted(StatisticsQuery.MOST_COLUMNS, WITHOUT_STATISTICS));
+              .formatted(StatisticsQuery.MAX_COLUMNS, WITHOUT_STATISTICS));
     } else {
       return Optional.of(query);
     }
@@ -218,16 +218,16 @@ public final class DataDefaults {
     if (data.height() > 1) {
       return;
     }
-    if (data.size() < LEAST_PUBLISHED) {
+    if (data.size() < MIN_PUBLISHED) {
       throw UserError.badInput(
           "%s has %d samples; with fewer than %d, the means in a definition could reveal single"
               + " ones.",
-          option, data.size(), LEAST_PUBLISHED);
+          option, data.size(), MIN_PUBLISHED);
     }
-    if (data.records().length < RareValueSuppression.LEAST_PEOPLE) {
+    if (data.records().length < RareValueSuppression.MIN_PEOPLE) {
       throw UserError.badInput(
           "%s has samples of %d people; with fewer than %d, the means in a definition could reveal single ones.",
-          option, data.records().length, RareValueSuppression.LEAST_PEOPLE);
+          option, data.records().length, RareValueSuppression.MIN_PEOPLE);
     }
   }
 

@@ -40,7 +40,7 @@ public final class NoiseDefaults {
   /** With fewer people, times the noise, a hidden layer learns more noise than signal. */
   private static final int FOR_HIDDEN_LAYER = 1000;
 
-  private static final double LEAST_EPSILON = 0.1;
+  private static final double MIN_EPSILON = 0.1;
 
   private NoiseDefaults() {}
 
@@ -96,8 +96,8 @@ public final class NoiseDefaults {
       return Optional.empty();
     }
     if (table.width() > 1
-        || proposed.columns().size() > StatisticsQuery.MOST_COLUMNS
-        || ofHistograms(draft) < LEAST_EPSILON) {
+        || proposed.columns().size() > StatisticsQuery.MAX_COLUMNS
+        || ofHistograms(draft) < MIN_EPSILON) {
       notes.accept(
           "Warning: Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. "
               + DataDefaults.WITHOUT_STATISTICS
@@ -134,7 +134,7 @@ public final class NoiseDefaults {
   private static double epsilon(RunDraft draft) {
     try {
       double epsilon = Double.parseDouble(draft.chosen(EPSILON).orElse("0"));
-      return epsilon >= LEAST_EPSILON && epsilon <= 10 ? epsilon : 0;
+      return epsilon >= MIN_EPSILON && epsilon <= 10 ? epsilon : 0;
     } catch (NumberFormatException e) {
       return 0;
     }

@@ -2,6 +2,7 @@ package io.coppice.planner;
 
 import static io.coppice.common.Preconditions.unless;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
@@ -9,7 +10,6 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.common.Figures;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
@@ -29,7 +29,7 @@ final class PruningDefaults {
   static final String EVERY = "pruning.reconfigure-every";
 
   /** Pruning that saves less than this share is not worth it. */
-  private static final double LEAST_SAVING = 0.15;
+  private static final double MIN_SAVING = 0.15;
 
   /** With its defaults, PruneFL earns back a private run's uploads of importance by then. */
   static final int PRUNEFL_ROUNDS = 100;
@@ -47,8 +47,8 @@ final class PruningDefaults {
    * @param run has its data, network and rounds
    */
   static List<Choice> of(TrainingRun run) {
-    if (run.getRounds() < UnitPruning.LEAST_ROUNDS) {
-      return none("cutting units needs at least " + UnitPruning.LEAST_ROUNDS + " rounds");
+    if (run.getRounds() < UnitPruning.MIN_ROUNDS) {
+      return none("cutting units needs at least " + UnitPruning.MIN_ROUNDS + " rounds");
     }
     if (run.getModel() != null
         && (FineTuning.isExported(run) || ImportedNetwork.density(run) < 1)) {
@@ -58,7 +58,7 @@ final class PruningDefaults {
       return fallback(run, "cutting units needs the network's layers as an ONNX file");
     }
     Architecture network = RunDefinition.architecture(run);
-    return UnitPruning.leastCost(network) > 1 - LEAST_SAVING
+    return UnitPruning.leastCost(network) > 1 - MIN_SAVING
         ? fallback(run, "the network has hardly any channels or neurons to cut")
         : cut(run, network);
   }
@@ -148,11 +148,11 @@ final class PruningDefaults {
     }
     double saving = 1 - upload / rounds;
     return unless(
-        saving >= LEAST_SAVING,
+        saving >= MIN_SAVING,
         "Warning: This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
         Figures.count(run.decisions().count(), "pruning step"),
         Figures.count(rounds, "round"),
         saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",
-        run.isComputable() && rounds >= UnitPruning.LEAST_ROUNDS ? ", or --pruning units" : "");
+        run.isComputable() && rounds >= UnitPruning.MIN_ROUNDS ? ", or --pruning units" : "");
   }
 }

@@ -9,6 +9,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import io.coppice.common.NearMiss;
+import io.coppice.common.PlainText;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.statistics.StatisticsQuery;
@@ -24,12 +26,10 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.privacy.Voucher;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
-import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.NearMiss;
-import io.coppice.common.PlainText;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CheckpointShard;
@@ -68,7 +68,7 @@ public final class RunDraft {
   }
 
   /** Unknown settings that are named; nobody reads thousands. */
-  private static final int MOST_PROBLEMS = 20;
+  private static final int MAX_PROBLEMS = 20;
 
   private static final String RUN = "run";
   private static final String DATA = "data.";
@@ -163,7 +163,7 @@ public final class RunDraft {
     } else if (key.equals(RUN) || Settings.find(key).isPresent()) {
       given.remove(key);
       given.put(key, value);
-    } else if (problems.size() < MOST_PROBLEMS) {
+    } else if (problems.size() < MAX_PROBLEMS) {
       List<String> keys = Settings.ALL.stream().map(Setting::key).toList();
       List<String> group = keys.stream().filter(found -> found.startsWith(key + ".")).toList();
       problems.add(
@@ -453,10 +453,12 @@ public final class RunDraft {
       schedule(run, policy, source, found);
     }
     if (found.isEmpty()) {
-      Rules.problems(run).forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
+      DefinitionValidator.problems(run)
+          .forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
     }
     if (found.isEmpty()) {
-      Rules.refusals(run).forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
+      DefinitionValidator.refusals(run)
+          .forEach(problem -> found.add(start(problem.key()) + problem.sentence()));
     }
     if (found.isEmpty() && run.getPrivacy() != null) {
       // Readers leave this out: they read definitions often, and keepers check every voucher.

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.PruneFl;
@@ -7,7 +8,6 @@ import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LongSums;

@@ -15,9 +15,9 @@ import io.coppice.run.TestRecords;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.run.settings.Rules;
-import io.coppice.schemas.Digests;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
@@ -62,7 +62,7 @@ class ContinuationTest {
     parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
     next.setModel(
         ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
-    assertThat(Rules.fault(next)).isEmpty();
+    assertThat(DefinitionValidator.fault(next)).isEmpty();
     run = RunDefinition.of(next, 0);
     mask = InitialMask.of(run, parameters, null, null);
     return next;

@@ -89,7 +89,7 @@ class DataDefaultsTest {
     Dataset data = table(40);
     RunDefinition definition = definition(new RunDraft(), data);
     assertThat(definition.dataSpec()).isEqualTo(data.spec());
-    assertThat(definition.fit(data).channels()).isEqualTo(4);
+    assertThat(definition.preprocess(data).channels()).isEqualTo(4);
   }
 
   /** Scaled twice, its input would mean nothing to a trained network. */
@@ -101,7 +101,7 @@ class DataDefaultsTest {
         file, "a,b,c,d,label\n" + "5.5,2,3.5,1.5,x\n6.5,3,4.5,1.25,y\n7.5,4,1.5,2.5,z\n".repeat(9));
     Dataset data = Datasets.open(file, Split.TRAIN);
     RunDraft draft = new RunDraft().set("model.file=" + pipeline);
-    Dataset fitted = definition(draft, data).fit(data);
+    Dataset fitted = definition(draft, data).preprocess(data);
     float[] first = new float[4];
     fitted.copySample(0, first, 0);
     assertThat(first).containsExactly(5.5f, 2, 3.5f, 1.5f);
@@ -120,7 +120,7 @@ class DataDefaultsTest {
     }
     Dataset data = Datasets.open(directory.resolve("photos"), Split.TRAIN);
     float[] first = new float[3 * 32 * 32];
-    definition(new RunDraft(), data).fit(data).copySample(0, first, 0);
+    definition(new RunDraft(), data).preprocess(data).copySample(0, first, 0);
     assertThat(first).startsWith(1, -1);
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
@@ -36,7 +36,7 @@ class RunDraftPropertyTest {
   void acceptedDefinitionsPassEveryLaterCheck(@ForAll long seed) {
     RandomFile file = RandomFile.valid(new Random(seed));
     TrainingRun run = run(file);
-    assertThat(Rules.problems(run)).isEmpty();
+    assertThat(DefinitionValidator.problems(run)).isEmpty();
     RunDefinition definition = RunDefinition.of(run, 0);
     MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
     policy.check(run);

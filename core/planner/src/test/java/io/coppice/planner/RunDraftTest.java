@@ -16,8 +16,8 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
-import io.coppice.run.settings.Rules;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
@@ -63,7 +63,7 @@ class RunDraftTest {
   @Test
   void everySettingHasADefault() {
     TrainingRun run = new RunDraft().complete().build();
-    assertThat(Rules.problems(run)).isEmpty();
+    assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getParticipation().getQuorum()).isEqualTo(5);
     assertThat(run.getInitialPruning().getSamples()).isEqualTo(2000);
     assertThat(run.getInitialPruning().getStartAccuracy()).isEqualTo(0.15);
@@ -294,7 +294,7 @@ class RunDraftTest {
     // A path is relative to the file that names it.
     TrainingRun run =
         run("model: {file: cnn1d_sensor.onnx}\nrounds: 3", NETWORKS.resolve("run.yaml"));
-    assertThat(Rules.problems(run)).isEmpty();
+    assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture())
         .isEqualTo(new Architecture("cnn1d_sensor", List.of(6, 1, 100), 4));
     RunDefinition definition = RunDefinition.of(run, 0);
@@ -369,7 +369,7 @@ class RunDraftTest {
   void weightsAloneDefineANetworkWithoutLayers() {
     RunDraft draft = new RunDraft().set("model.file=src/test/resources/gru.npz");
     TrainingRun run = draft.complete().build();
-    assertThat(Rules.problems(run)).isEmpty();
+    assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture().getNetwork()).isEqualTo("custom");
     assertThat(run.getEvaluation().getMode()).isEqualTo(EvaluationMode.FEDERATED);
     assertThat(run.getInitialPruning()).isNull();

@@ -60,7 +60,7 @@ class TableTrainingTest {
     int batch = run.definition().getTraining().getBatchSize();
     LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
     BatchSequence batches = new BatchSequence(data.size(), 0, "a");
-    Dataset fitted = run.fit(data);
+    Dataset fitted = run.preprocess(data);
     Mask all = Mask.full(run.layout());
     float[] model = run.initialParameters();
     for (int r = 0; r <= run.lastRound(); r++) {
@@ -80,7 +80,7 @@ class TableTrainingTest {
 
   private static Evaluation test(RunDefinition run, float[] model, Dataset data) {
     try (Evaluator evaluator = run.evaluator()) {
-      return evaluator.evaluate(model, Mask.full(run.layout()), run.fit(data));
+      return evaluator.evaluate(model, Mask.full(run.layout()), run.preprocess(data));
     }
   }
 
@@ -107,7 +107,8 @@ class TableTrainingTest {
     RunDefinition run = define(first, isByHand ? new RunDraft().set(columns) : new RunDraft());
 
     assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
-    assertThat(run.fit(other).notes()).anyMatch(note -> note.matches("Warning: .*: x \\(.*"));
+    assertThat(run.preprocess(other).notes())
+        .anyMatch(note -> note.matches("Warning: .*: x \\(.*"));
   }
 
   @ParameterizedTest
@@ -133,7 +134,7 @@ class TableTrainingTest {
                 KernelPolicy.USUAL)
             .calibrated(run.logitOffsets())) {
       predictor.read(
-          run.fit(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
+          run.preprocess(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
       predictor.compute();
       assertThat(IntStream.range(0, 100).mapToDouble(i -> predictor.probability(i, 1)).sum())
           .isBetween(35.0, 45.0);
@@ -157,7 +158,7 @@ class TableTrainingTest {
   void aPartnerAloneLearnsManyClassesToo() throws IOException {
     Dataset data = table(480, i -> i % 12 + random.nextDouble(0.1) + ",kind" + i % 12);
     RunDefinition run = define(data, new RunDraft());
-    Datasets.Parts parts = Datasets.holdOut(run.fit(data));
+    Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
     float[] alone =
         run.soloTrainer(run.initialParameters(), () -> {})

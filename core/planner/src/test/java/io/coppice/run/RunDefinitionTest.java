@@ -91,11 +91,11 @@ class RunDefinitionTest {
             .build());
     Dataset samples =
         Dataset.ofBytes(new Dataset.Shape(1, 4, 4, 3), new byte[48], new int[] {0, 1, 2});
-    Dataset plain = RunDefinition.of(definition.build(), 0).fit(samples);
+    Dataset plain = RunDefinition.of(definition.build(), 0).preprocess(samples);
     assertThat(plain.weight(2)).isEqualTo(1);
 
     definition.getTraining().setClassWeights(true);
-    Dataset weighted = RunDefinition.of(definition.build(), 0).fit(samples);
+    Dataset weighted = RunDefinition.of(definition.build(), 0).preprocess(samples);
     assertThat(weighted.weight(1) / weighted.weight(0)).isCloseTo(4, within(1e-5f));
     assertThat(0.64 * weighted.weight(0) + 0.32 * weighted.weight(2) + 0.04 * weighted.weight(1))
         .isCloseTo(1, within(1e-6));

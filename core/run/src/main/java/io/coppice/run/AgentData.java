@@ -42,16 +42,18 @@ public record AgentData(
    *
    * @throws DataFormatException if they do not fit the run
    */
-  public AgentData fit(RunDefinition run) {
-    return fit(run, _ -> {});
+  public AgentData preprocess(RunDefinition run) {
+    return preprocess(run, _ -> {});
   }
 
   /**
    * @param checkPeople gets their number, in a private run without differential privacy
    */
-  AgentData fit(RunDefinition run, IntConsumer checkPeople) {
+  AgentData preprocess(RunDefinition run, IntConsumer checkPeople) {
     return new AgentData(
-        toTrain(run, checkPeople), holdOut.map(run::fit), initialPruning.map(run::fit));
+        toTrain(run, checkPeople),
+        holdOut.map(run::preprocess),
+        initialPruning.map(run::preprocess));
   }
 
   private Dataset toTrain(RunDefinition run, IntConsumer checkPeople) {

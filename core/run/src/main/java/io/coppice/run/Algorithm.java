@@ -5,7 +5,7 @@ import static io.coppice.common.Preconditions.illegal;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.ParameterLayout;
-import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
@@ -102,7 +102,7 @@ public interface Algorithm {
    * @throws RefusedException if sums could show them
    */
   default AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
-    return data.fit(run, checkPeople);
+    return data.preprocess(run, checkPeople);
   }
 
   /** Starts what an agent computes from its prepared data. The caller closes it. */
@@ -131,7 +131,7 @@ public interface Algorithm {
    *
    * @param sum the aggregate of the model's round
    */
-  default Optional<KnownPhotos> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
+  default Optional<NoveltyDetector> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
     return Optional.empty();
   }
 

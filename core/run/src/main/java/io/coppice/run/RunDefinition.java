@@ -17,12 +17,12 @@ import io.coppice.learning.pruning.ReconfigurationSchedule;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.learning.training.SoloTrainer;
-import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.InitialPruning;
@@ -73,7 +73,7 @@ public record RunDefinition(
   /** Brokers' clocks may differ by this much when a position is looked up by time. */
   public static final long CLOCK_SLACK_MILLIS = 60_000;
 
-  private static final long MOST_WRITING_MILLIS = 3_600_000;
+  private static final long MAX_WRITING_MILLIS = 3_600_000;
 
   /** A mask has one bit per weight and must fit into one record. */
   private static final long MAX_PARAMETERS = 8L * Topic.MAX_RECORD_BYTES;
@@ -241,7 +241,7 @@ public record RunDefinition(
     // Initial weights are written before the definition, which may take a while.
     long writing =
         definition.getModel() == null ? 0 : since - definition.getCreatedAt().toEpochMilli();
-    return since - Math.clamp(writing, 0, MOST_WRITING_MILLIS) - CLOCK_SLACK_MILLIS;
+    return since - Math.clamp(writing, 0, MAX_WRITING_MILLIS) - CLOCK_SLACK_MILLIS;
   }
 
   /** The key that the definition names for an agent, if it does. */
@@ -388,8 +388,8 @@ public record RunDefinition(
    *
    * @throws DataFormatException if the data does not fit; the message says what the run expects
    */
-  public Dataset fit(Dataset data) {
-    return fit(data::fit);
+  public Dataset preprocess(Dataset data) {
+    return preprocess(data::preprocess);
   }
 
   /**
@@ -398,13 +398,13 @@ public record RunDefinition(
    * @throws DataFormatException if the data does not fit
    */
   public Dataset fitToTrain(Dataset data) {
-    return fit(
+    return preprocess(
         hasDifferentialPrivacy()
             ? data::fitByRecord
-            : isPrivate() ? data::fitPrivately : data::fit);
+            : isPrivate() ? data::preprocessPrivately : data::preprocess);
   }
 
-  private Dataset fit(BiFunction<DataSpec, Shape, Dataset> fitting) {
+  private Dataset preprocess(BiFunction<DataSpec, Shape, Dataset> fitting) {
     List<Integer> input = definition.getArchitecture().getInputShape();
     Shape taken = new Shape(input.get(0), input.get(1), input.get(2));
     Dataset fitted = fitting.apply(dataSpec(), taken);

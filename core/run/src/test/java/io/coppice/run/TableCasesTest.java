@@ -47,7 +47,7 @@ class TableCasesTest {
 
     Dataset data =
         given.get("private").asBoolean()
-            ? RareValueSuppression.protect(raw.fitPrivately(spec, shape))
+            ? RareValueSuppression.protect(raw.preprocessPrivately(spec, shape))
             : raw.fitToPredict(spec, shape);
 
     float[][] inputs = new float[data.size()][spec.inputs()];

@@ -1,12 +1,12 @@
 package io.coppice.service;
 
-import io.coppice.run.log.Log;
+import io.coppice.common.Failures;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.relay.RelayException;
 import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.common.Failures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -90,17 +90,17 @@ public final class ClusterOptions extends BrokerOptions {
    *
    * @throws UserError if no broker answers, or it has no log
    */
-  public Log open() throws InterruptedException {
+  public EventLog open() throws InterruptedException {
     ClusterConfig cluster = config();
     if (isRelayed()) {
       checkTopics();
-      return Log.of(cluster);
+      return EventLog.of(cluster);
     }
     String runs = cluster.name(Topic.RUNS);
     if (!ask(admin -> admin.listTopics().names().get()).contains(runs)) {
       throw UserError.notYet("There is no topic " + runs + " at " + brokers() + ".");
     }
-    return Log.of(cluster);
+    return EventLog.of(cluster);
   }
 
   /**

@@ -1,6 +1,6 @@
 package io.coppice.service;
 
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.SchemaRegistry;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -42,7 +42,7 @@ public abstract class Program implements Callable<Integer> {
    *
    * @throws UserError if an option is wrong
    */
-  protected abstract Service start(Log log, MeterRegistry meters) throws Exception;
+  protected abstract Service start(EventLog log, MeterRegistry meters) throws Exception;
 
   /** Does what comes before the connection to the cluster. */
   protected void prepare(ClusterOptions at) {}
@@ -61,7 +61,7 @@ public abstract class Program implements Callable<Integer> {
     prepare(cluster);
     try (StopSignal stop = new StopSignal();
         HealthServer operations = HealthServer.open(httpHost, httpPort)) {
-      Log log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
+      EventLog log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
       try (Service service = start(log, operations.meters())) {
         operations.show(spec.name(), service::health);
         while (!stop.await(CHECK)) {
@@ -76,9 +76,9 @@ public abstract class Program implements Callable<Integer> {
     return 0;
   }
 
-  private Log openLog() throws InterruptedException {
+  private EventLog openLog() throws InterruptedException {
     checkTopics(cluster);
-    Log log = Log.of(cluster.config());
+    EventLog log = EventLog.of(cluster.config());
     if (!log.cluster().isRelayed()) {
       try {
         log.serdes().registerAll(log.cluster().topicPrefix());

@@ -2,8 +2,8 @@ package io.coppice.service;
 
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.RunRecords;
 import io.coppice.schemas.Topic;
@@ -28,17 +28,17 @@ public abstract class RunService implements Service {
 
   protected static final Duration POLL = Duration.ofMillis(500);
 
-  protected final Log log;
+  protected final EventLog log;
   protected final Meters meters;
 
   /** Counts the attempts that failed. */
   protected final Counter failures;
 
   private final IgnoredLog ignored;
-  private final Supplier<Supervised<Supervised.Work>> finders;
-  private final Map<String, List<Supervised<?>>> workers = new ConcurrentSkipListMap<>();
+  private final Supplier<RestartingWorker<RestartingWorker.Work>> finders;
+  private final Map<String, List<RestartingWorker<?>>> workers = new ConcurrentSkipListMap<>();
 
-  private volatile Supervised<Supervised.Work> finder;
+  private volatile RestartingWorker<RestartingWorker.Work> finder;
   private boolean isClosed;
 
   /** Null until {@link #wasFinished} has read the ledgers. */
@@ -48,14 +48,14 @@ public abstract class RunService implements Service {
    * @param name such as keeper: of threads, and in the names of metrics
    * @param tags keys and values, common to all metrics
    */
-  protected RunService(String name, Log log, MeterRegistry registry, String... tags) {
+  protected RunService(String name, EventLog log, MeterRegistry registry, String... tags) {
     this.log = log;
     this.meters = new Meters(registry, tags);
     this.ignored = new IgnoredLog(meters::ignored);
     this.failures =
         meters.counter(
             "coppice." + name + ".failures", "Times that work on a run failed and started over");
-    this.finders = () -> new Supervised<>(name, () -> null, this::finder, failures);
+    this.finders = () -> new RestartingWorker<>(name, () -> null, this::finder, failures);
     this.finder = finders.get();
     meters.gauge("coppice." + name + ".runs", "Runs that it works on", this::activeRuns);
     meters.gauge(
@@ -90,7 +90,7 @@ public abstract class RunService implements Service {
    *
    * @return none if the run does not concern this service
    */
-  protected abstract List<Supervised<?>> workers(RunDefinition run);
+  protected abstract List<RestartingWorker<?>> workers(RunDefinition run);
 
   /** Whether a run had ended when the service found its first one. After years, most have. */
   protected final boolean wasFinished(RunDefinition run) {
@@ -108,7 +108,7 @@ public abstract class RunService implements Service {
   protected void polled() {}
 
   /** One attempt to follow the topic {@code runs}. */
-  protected Supervised.Work finder() {
+  protected RestartingWorker.Work finder() {
     return new Finder();
   }
 
@@ -119,20 +119,20 @@ public abstract class RunService implements Service {
         .ifPresent(run -> work(run.id(), workers(run)));
   }
 
-  protected final void work(String run, List<Supervised<?>> started) {
+  protected final void work(String run, List<RestartingWorker<?>> started) {
     // Workers that are done still hold their models.
     workers.replaceAll(
         (id, old) -> old.stream().filter(one -> one.isAlive() || one.fault().isPresent()).toList());
     workers.put(run, started);
-    started.forEach(Supervised::start);
+    started.forEach(RestartingWorker::start);
   }
 
   /** Stops the work on some runs, and forgets them. */
   protected final void release(Collection<String> runs) {
-    List<Supervised<?>> released =
+    List<RestartingWorker<?>> released =
         List.copyOf(runs).stream().flatMap(run -> workers.remove(run).stream()).toList();
-    released.forEach(Supervised::stop);
-    released.forEach(Supervised::close);
+    released.forEach(RestartingWorker::stop);
+    released.forEach(RestartingWorker::close);
   }
 
   /** All runs that were found and not released. */
@@ -143,7 +143,7 @@ public abstract class RunService implements Service {
   /** Runs that are being worked on. */
   public final Set<String> activeRunIds() {
     return workers.entrySet().stream()
-        .filter(run -> run.getValue().stream().anyMatch(Supervised::isAlive))
+        .filter(run -> run.getValue().stream().anyMatch(RestartingWorker::isAlive))
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());
   }
@@ -151,7 +151,7 @@ public abstract class RunService implements Service {
   /** Whether the work on a run refuses to continue, as opposed to a failure that is retried. */
   public final boolean refuses(String runId) {
     return workers.getOrDefault(runId, List.of()).stream()
-        .anyMatch(worker -> worker.current().flatMap(Supervised.Work::refusal).isPresent());
+        .anyMatch(worker -> worker.current().flatMap(RestartingWorker.Work::refusal).isPresent());
   }
 
   public final int activeRuns() {
@@ -185,7 +185,7 @@ public abstract class RunService implements Service {
   }
 
   /** Follows the topic {@code runs}. */
-  private final class Finder extends Supervised.Work {
+  private final class Finder extends RestartingWorker.Work {
 
     @Override
     public void run() {

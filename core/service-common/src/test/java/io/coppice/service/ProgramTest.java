@@ -3,7 +3,7 @@ package io.coppice.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.PrintWriter;
@@ -29,7 +29,7 @@ class ProgramTest {
     }
 
     @Override
-    protected Service start(Log log, MeterRegistry meters) {
+    protected Service start(EventLog log, MeterRegistry meters) {
       throw new AssertionError("started without a registry");
     }
   }

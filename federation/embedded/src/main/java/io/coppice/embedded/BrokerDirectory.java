@@ -28,7 +28,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
   private static final String FORMATTED_FILE = "meta.properties";
 
   /** On a full disk, Kafka fails late and without saying why. So there must be room for a round. */
-  private static final long LEAST_FREE_BYTES = 24 << 20;
+  private static final long MIN_FREE_BYTES = 24 << 20;
 
   /**
    * Locks the directory. A missing one is created, a new one formatted.
@@ -112,13 +112,13 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
   /** Why the disk is too full to write the log, in one sentence; empty if it is not. */
   Optional<String> diskFault() {
     long free = path.toFile().getUsableSpace();
-    return free >= LEAST_FREE_BYTES
+    return free >= MIN_FREE_BYTES
         ? Optional.empty()
         : Optional.of(
             String.format(
                 "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"
                     + " space, and give the same command again.",
-                path, free >> 20, LEAST_FREE_BYTES >> 20));
+                path, free >> 20, MIN_FREE_BYTES >> 20));
   }
 
   /** Releases the lock. */

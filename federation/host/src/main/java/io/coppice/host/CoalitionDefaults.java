@@ -1,13 +1,13 @@
 package io.coppice.host;
 
+import io.coppice.planner.RunDraft;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.planner.RunDraft;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ShardKind;
@@ -89,10 +89,10 @@ public final class CoalitionDefaults {
     List<String> missing =
         partners.stream().filter(partner -> partner.agent().isEmpty()).map(Partner::name).toList();
     partners.removeIf(partner -> partner.agent().isEmpty());
-    if (partners.size() < Settings.LEAST_PARTNERS) {
+    if (partners.size() < Settings.MIN_PARTNERS) {
       throw UserError.notYet(
           "A private run needs %d partners, and %d have joined: %s.",
-          Settings.LEAST_PARTNERS,
+          Settings.MIN_PARTNERS,
           partners.size(),
           missing.isEmpty() ? "invite more" : "wait for " + String.join(", ", missing));
     }
@@ -126,7 +126,7 @@ public final class CoalitionDefaults {
     }
     int all = partners.size();
     boolean hasNoise = draft.hasDifferentialPrivacy();
-    int usual = hasNoise ? Math.max(Settings.LEAST_PARTNERS, Math.ceilDiv(all, 2)) : all;
+    int usual = hasNoise ? Math.max(Settings.MIN_PARTNERS, Math.ceilDiv(all, 2)) : all;
     String quorum = draft.text(QUORUM).orElse(String.valueOf(usual));
     if (!hasNoise && !quorum.equals(String.valueOf(all))) {
       throw UserError.badInput(
@@ -169,13 +169,15 @@ public final class CoalitionDefaults {
     return earlier
         .filter(run -> run.keepers().size() < run.partners().size())
         .map(run -> partners.stream().filter(run.keepers()::contains).toList())
-        .filter(staying -> staying.size() >= Rules.LEAST_KEEPERS)
+        .filter(staying -> staying.size() >= DefinitionValidator.MIN_KEEPERS)
         .orElse(
-            partners.size() > Rules.MOST_KEEPERS ? partners.subList(0, USUAL_KEEPERS) : partners);
+            partners.size() > DefinitionValidator.MAX_KEEPERS
+                ? partners.subList(0, USUAL_KEEPERS)
+                : partners);
   }
 
   /** A sentence for each unfinished run that needs a partner who has left, or has a new key. */
-  public static List<String> stranded(Coalition coalition, Log log) {
+  public static List<String> stranded(Coalition coalition, EventLog log) {
     List<String> sentences = new ArrayList<>();
     for (RunState state : log.states(log.runs())) {
       List<String> gone = gone(coalition, state.run());

@@ -8,8 +8,8 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.pruning.PruningService.TestData;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
-import io.coppice.relay.RelayServer.Door;
-import io.coppice.run.log.Log;
+import io.coppice.relay.RelayServer.Endpoint;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
@@ -60,7 +60,7 @@ public final class Host implements AutoCloseable {
         new RelayServer(
             services.log(),
             coalition.partners(),
-            Door.open(coalition, port).narrowed(),
+            Endpoint.open(coalition, port).narrowed(),
             new SimpleMeterRegistry());
   }
 
@@ -107,7 +107,7 @@ public final class Host implements AutoCloseable {
     }
     ClusterOptions cluster = options.cluster().get();
     Sizing sizing = cluster.createTopics(Sizing.DEFAULT);
-    return HostServices.start(directory, Log.of(cluster.config()), sizing, test);
+    return HostServices.start(directory, EventLog.of(cluster.config()), sizing, test);
   }
 
   public HostServices services() {

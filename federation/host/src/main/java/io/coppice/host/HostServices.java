@@ -6,7 +6,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
 import io.coppice.pruning.PruningService;
 import io.coppice.pruning.PruningService.TestData;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -25,7 +25,7 @@ public final class HostServices implements AutoCloseable {
   private static final Optional<String> MEMBER = Optional.of("demo");
 
   private final Path directory;
-  private final Log log;
+  private final EventLog log;
 
   /** Empty if the log is elsewhere. */
   private final Optional<EmbeddedCluster> cluster;
@@ -34,7 +34,7 @@ public final class HostServices implements AutoCloseable {
   private PruningService pruning;
   private PageServer page;
 
-  private HostServices(Path directory, Log log, Optional<EmbeddedCluster> cluster) {
+  private HostServices(Path directory, EventLog log, Optional<EmbeddedCluster> cluster) {
     this.directory = directory;
     this.log = log;
     this.cluster = cluster;
@@ -47,12 +47,12 @@ public final class HostServices implements AutoCloseable {
    * @param cluster is closed with the services, also if they fail to start
    */
   public static HostServices start(Path directory, EmbeddedCluster cluster, TestData test) {
-    return new HostServices(directory, Log.of(cluster.config()), Optional.of(cluster))
+    return new HostServices(directory, EventLog.of(cluster.config()), Optional.of(cluster))
         .startOrClose(cluster.sizing(), test);
   }
 
   /** Starts the services on an external cluster, whose topics have this sizing. */
-  static HostServices start(Path directory, Log log, Sizing sizing, TestData test) {
+  static HostServices start(Path directory, EventLog log, Sizing sizing, TestData test) {
     return new HostServices(directory, log, Optional.empty()).startOrClose(sizing, test);
   }
 
@@ -83,7 +83,7 @@ public final class HostServices implements AutoCloseable {
     page = PageServer.local(log);
   }
 
-  public Log log() {
+  public EventLog log() {
     return log;
   }
 

@@ -3,21 +3,21 @@ package io.coppice.host;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
@@ -56,17 +56,20 @@ final class NextRun {
   /**
    * @param id of the new run; if that exists, the same round is chosen again
    */
-  NextRun(Log log, String from, Optional<String> id) throws InterruptedException {
+  NextRun(EventLog log, String from, Optional<String> id) throws InterruptedException {
     this(log, from, id, RunView::bestTrainedRound);
   }
 
   /** Continues from a run's last closed round, even if an earlier one was better. */
-  static NextRun afterLastRound(Log log, RunDefinition run) throws InterruptedException {
+  static NextRun afterLastRound(EventLog log, RunDefinition run) throws InterruptedException {
     return new NextRun(log, run.id(), Optional.empty(), view -> view.round(view.lastClosedRound()));
   }
 
   private NextRun(
-      Log log, String from, Optional<String> id, Function<RunView, Optional<RoundProgress>> choice)
+      EventLog log,
+      String from,
+      Optional<String> id,
+      Function<RunView, Optional<RoundProgress>> choice)
       throws InterruptedException {
     all = new ArrayList<>();
     for (RunView one : RunView.of(log, log.runs())) {
@@ -208,7 +211,8 @@ final class NextRun {
 
   private double score(Dataset data) {
     try (Evaluator evaluator = earlier.evaluator()) {
-      var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.fit(data));
+      var result =
+          evaluator.evaluate(trained.parameters(), trained.mask(), earlier.preprocess(data));
       return result.metrics() instanceof NumberMetrics numbers
           ? numbers.r2().orElse(0)
           : result.accuracy();

@@ -4,15 +4,15 @@ import static io.coppice.run.privacy.GaussianAccountant.DELTA;
 import static io.coppice.run.privacy.GaussianAccountant.epsilon;
 import static io.coppice.run.privacy.GaussianAccountant.muSquared;
 
+import io.coppice.common.Failures;
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.learning.data.Notation;
 import io.coppice.planner.RunDraft;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
-import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
-import io.coppice.common.Failures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +39,7 @@ record NoiseChoice(
     List<String> command,
     List<String> withoutNoise) {
 
-  private static final double LEAST_EPSILON = 0.5;
+  private static final double MIN_EPSILON = 0.5;
 
   /**
    * People per deviation of the noise from which a model is useful, and from which it loses little.
@@ -100,8 +100,8 @@ record NoiseChoice(
 
   /** A quarter of the smallest budget, or half of it for few people. */
   private double forPeople(Optional<Integer> people) {
-    double quarter = Math.max(LEAST_EPSILON, epsilonOf(muSquared(smallestLimit()) / 4));
-    double half = Math.max(LEAST_EPSILON, epsilonOf(muSquared(smallestLimit()) / 2));
+    double quarter = Math.max(MIN_EPSILON, epsilonOf(muSquared(smallestLimit()) / 4));
+    double half = Math.max(MIN_EPSILON, epsilonOf(muSquared(smallestLimit()) / 2));
     boolean areFew = people.filter(count -> count < leastPeople(AMPLE, quarter)).isPresent();
     return areFew && runsLeft(half) >= 1 ? half : quarter;
   }
@@ -136,7 +136,7 @@ record NoiseChoice(
     double rest = Math.min(NoiseTerms.USUAL_LIMIT, epsilonOf(left()));
     List<String> lines =
         new ArrayList<>(List.of(why + " No training was started. You can continue in these ways:"));
-    if (rest >= LEAST_EPSILON) {
+    if (rest >= MIN_EPSILON) {
       lines.add(
           "* With noise, and all of the remaining budget. That needs about %s people:"
               .formatted(Figures.count(leastPeople(USEFUL, rest))));

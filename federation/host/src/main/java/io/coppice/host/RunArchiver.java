@@ -5,18 +5,18 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.bundle.BundleWriter;
-import io.coppice.run.RunDefinition;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.WholeFile;
 import io.coppice.planner.Continuation;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.RecordSource;
-import io.coppice.common.CoppiceVersion;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.Topic;
-import io.coppice.common.WholeFile;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,7 +49,7 @@ public final class RunArchiver {
   public record Result(List<String> exported, long deletedBytes, List<String> inTheWay) {}
 
   private final ClusterOptions cluster;
-  private final Log log;
+  private final EventLog log;
   private final Path archive;
   private final DoubleConsumer progress;
   private final Set<String> inTheWay = new TreeSet<>();
@@ -59,7 +59,7 @@ public final class RunArchiver {
    * @param archive gets a directory for each run
    * @param progress of each export, from 0 to 1
    */
-  public RunArchiver(ClusterOptions cluster, Log log, Path archive, DoubleConsumer progress) {
+  public RunArchiver(ClusterOptions cluster, EventLog log, Path archive, DoubleConsumer progress) {
     this.cluster = cluster;
     this.log = log;
     this.archive = archive;

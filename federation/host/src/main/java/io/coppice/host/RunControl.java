@@ -1,7 +1,7 @@
 package io.coppice.host;
 
 import io.coppice.run.Fault;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RejectReason;
@@ -18,7 +18,7 @@ import java.util.Optional;
  * @param view of the run, up to date; it is polled in the calling thread
  * @param timeout how long the ledger may take to confirm a command
  */
-public record RunControl(Log log, RunView view, Duration timeout) {
+public record RunControl(EventLog log, RunView view, Duration timeout) {
 
   /** How long the operator's commands wait for records at a time. */
   public static final Duration POLL = Duration.ofMillis(200);

@@ -1,5 +1,8 @@
 package io.coppice.host;
 
+import io.coppice.common.Failures;
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -10,27 +13,24 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
-import io.coppice.relay.Coalition;
-import io.coppice.run.Choice;
-import io.coppice.run.ImportedNetwork;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.NoiseDefaults;
 import io.coppice.planner.Recipe;
 import io.coppice.planner.RunDraft;
 import io.coppice.planner.SettingsText;
 import io.coppice.planner.TrainingDefaults;
-import io.coppice.run.log.Log;
+import io.coppice.relay.Coalition;
+import io.coppice.run.Choice;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
-import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunStatus;
 import io.coppice.schemas.CheckpointShard;
-import io.coppice.common.Failures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.service.ClusterOptions;
@@ -246,7 +246,7 @@ public final class RunStarter {
       return Optional.empty();
     }
     checkFits(RunDefinition.of(run, 0), cluster.createTopics(sizing));
-    Log log = Log.of(cluster.config());
+    EventLog log = EventLog.of(cluster.config());
     Optional<RunDefinition> existing = log.find(Optional.of(run.getRunId()));
     if (existing.isPresent()) {
       accept(existing.get(), run);
@@ -333,7 +333,7 @@ public final class RunStarter {
     cluster.createTopics(sizing);
     notes.forEach(out::println);
     notes.clear();
-    return new StatisticsRun(Log.of(cluster.config()), out);
+    return new StatisticsRun(EventLog.of(cluster.config()), out);
   }
 
   /**
@@ -402,7 +402,7 @@ public final class RunStarter {
     PrivacyGuarantee.of(run, () -> earlier).promise().forEach(out::println);
     if (run.mayLackKeepers()) {
       out.println(RunStatus.patience(run));
-    } else if (run.partners().size() == Settings.LEAST_PARTNERS) {
+    } else if (run.partners().size() == Settings.MIN_PARTNERS) {
       details.println(
           "With three partners, each round waits for all, because a sum of two would show each the other's update.");
     }

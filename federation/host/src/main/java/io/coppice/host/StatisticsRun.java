@@ -1,19 +1,19 @@
 package io.coppice.host;
 
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.common.Figures;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.planner.DataDefaults;
+import io.coppice.planner.RunDraft;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
-import io.coppice.planner.DataDefaults;
-import io.coppice.planner.RunDraft;
-import io.coppice.run.log.Log;
-import io.coppice.common.Figures;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -32,13 +32,13 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Starts federated statistics, and waits for their result. */
-public record StatisticsRun(Log log, PrintWriter out) {
+public record StatisticsRun(EventLog log, PrintWriter out) {
 
   /** Agents need a moment to join, which is no news. */
   private static final Duration QUIET = Duration.ofSeconds(10);
 
   /** A deadline may be much shorter than agents need to read their data. */
-  private static final Duration LEAST_PATIENCE = Duration.ofMinutes(1);
+  private static final Duration MIN_PATIENCE = Duration.ofMinutes(1);
 
   /**
    * The definition, without an id, of statistics over the columns of the operator's table.
@@ -152,7 +152,7 @@ public record StatisticsRun(Log log, PrintWriter out) {
   /** How long nothing may happen; empty while an owner thinks about a question. */
   private static Optional<Duration> patience(RunView view) {
     Duration usual =
-        LEAST_PATIENCE.plusMillis(view.run().definition().getParticipation().getDeadlineMillis());
+        MIN_PATIENCE.plusMillis(view.run().definition().getParticipation().getDeadlineMillis());
     List<AbsenceReason> reasons = view.absent().stream().map(AgentAbsent::getReason).toList();
     if (view.startsWithQuorum()) {
       return Optional.of(usual.plus(view.run().patience().orElseThrow()));

@@ -1,11 +1,11 @@
 package io.coppice.host;
 
+import io.coppice.common.Shell;
+import io.coppice.planner.Continuation;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
-import io.coppice.planner.Continuation;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
@@ -43,10 +43,10 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
    * @return whether there was such a run
    * @throws UserError if a run cannot continue yet
    */
-  public boolean continueRuns(Log log, List<String> leavers)
+  public boolean continueRuns(EventLog log, List<String> leavers)
       throws IOException, InterruptedException {
     List<RunDefinition> all = log.runs();
-    if (CoalitionDefaults.joined(coalition).size() < Settings.LEAST_PARTNERS) {
+    if (CoalitionDefaults.joined(coalition).size() < Settings.MIN_PARTNERS) {
       return false;
     }
     List<RunDefinition> left =
@@ -73,7 +73,8 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
     return hasFound;
   }
 
-  private static void finish(Log log, RunView view, List<String> gone) throws InterruptedException {
+  private static void finish(EventLog log, RunView view, List<String> gone)
+      throws InterruptedException {
     RunControl control = new RunControl(log, view, TIMEOUT);
     if (view.refusal(RunAction.STOP, "").isEmpty()) {
       control.issue(RunAction.STOP, "", REASON);
@@ -87,7 +88,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
   }
 
   /** Whether the open round lacks a keeper that is gone, or that has refused. */
-  private static boolean staysBlinded(Log log, RunView view, List<String> gone) {
+  private static boolean staysBlinded(EventLog log, RunView view, List<String> gone) {
     return OpenRound.read(log, view).stream()
         .flatMap(round -> round.missing().stream())
         .anyMatch(
@@ -107,7 +108,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
     }
   }
 
-  private void defineNext(Log log, RunView view, List<String> gone)
+  private void defineNext(EventLog log, RunView view, List<String> gone)
       throws IOException, InterruptedException {
     RunDefinition run = view.run();
     int next = view.lastClosedRound() + 1;

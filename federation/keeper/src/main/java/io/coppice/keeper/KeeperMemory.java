@@ -1,8 +1,8 @@
 package io.coppice.keeper;
 
+import io.coppice.common.WholeFile;
 import io.coppice.run.privacy.RunKeys;
 import io.coppice.schemas.Digests;
-import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

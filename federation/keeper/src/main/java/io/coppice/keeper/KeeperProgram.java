@@ -1,16 +1,16 @@
 package io.coppice.keeper;
 
-import io.coppice.schemas.LogKeys;
+import io.coppice.common.LockFile;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.Terms;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.user.UserError;
-import io.coppice.common.LockFile;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
@@ -63,7 +63,7 @@ public final class KeeperProgram extends Program {
     KeyPair key = UserError.reading("--key-file", () -> KeyFile.read(keyFile));
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
-    UserError.checkAtLeast("--quorum", quorum, Settings.LEAST_PARTNERS);
+    UserError.checkAtLeast("--quorum", quorum, Settings.MIN_PARTNERS);
     Terms.Listed listed = Terms.Listed.of(known, quorum == null ? known.size() : quorum, List.of());
     Terms terms =
         new Terms(
@@ -72,7 +72,7 @@ public final class KeeperProgram extends Program {
             Terms.Weights.VERIFIED,
             false,
             consent.read(),
-            DisclosureLimits.LEAST_SAMPLES,
+            DisclosureLimits.MIN_SAMPLES,
             Optional.empty(),
             Optional.empty());
     lock = lock();
@@ -99,7 +99,7 @@ public final class KeeperProgram extends Program {
   }
 
   @Override
-  protected Service start(Log log, MeterRegistry meters) {
+  protected Service start(EventLog log, MeterRegistry meters) {
     KeeperService keeper = new KeeperService(log, identity, directory, meters);
     return RollbackDetector.guard(keeper, identity.consent(), log);
   }

@@ -1,11 +1,11 @@
 package io.coppice.keeper;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
+import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
-import io.coppice.service.Supervised;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,14 +29,15 @@ public final class KeeperService extends RunService {
    * @param directory keeps what must not be lost while a run continues; never restore it from a
    *     backup
    */
-  public KeeperService(Log log, KeeperIdentity identity, Path directory, MeterRegistry registry) {
+  public KeeperService(
+      EventLog log, KeeperIdentity identity, Path directory, MeterRegistry registry) {
     super("keeper", log, registry);
     this.identity = identity;
     this.directory = directory;
   }
 
   @Override
-  protected List<Supervised<?>> workers(RunDefinition run) {
+  protected List<RestartingWorker<?>> workers(RunDefinition run) {
     if (!run.keepers().contains(identity.name())) {
       return List.of();
     }
@@ -50,7 +51,7 @@ public final class KeeperService extends RunService {
       return List.of();
     }
     return List.of(
-        new Supervised<>(
+        new RestartingWorker<>(
             "keeper-" + run.id(),
             () -> RunContext.of(run.id()),
             () -> new RunUnblinder(log, run, identity, file, meters),

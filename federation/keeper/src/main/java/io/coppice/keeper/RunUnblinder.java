@@ -1,14 +1,14 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.LiveVerifier;
-import io.coppice.consent.Decision.Objection;
+import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.model.FoldDetail;
@@ -29,7 +29,7 @@ import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.service.Meters;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -46,12 +46,12 @@ import org.slf4j.LoggerFactory;
  * Unblinds the sums of one private run. It verifies the log while agents train, to know that they
  * have started from the right model. Each answer is in the memory on disk before it is in the log.
  */
-final class RunUnblinder extends Supervised.Work implements RunFollower.Listener {
+final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Listener {
 
   private static final Logger LOG = LoggerFactory.getLogger(RunUnblinder.class);
   private static final Duration POLL = Duration.ofMillis(250);
 
-  private final Log log;
+  private final EventLog log;
   private final RunDefinition run;
   private final KeeperIdentity identity;
   private final Path file;
@@ -102,7 +102,7 @@ final class RunUnblinder extends Supervised.Work implements RunFollower.Listener
   /**
    * @param file the keeper's memory of this run
    */
-  RunUnblinder(Log log, RunDefinition run, KeeperIdentity identity, Path file, Meters meters) {
+  RunUnblinder(EventLog log, RunDefinition run, KeeperIdentity identity, Path file, Meters meters) {
     this.log = log;
     this.run = run;
     this.identity = identity;

@@ -1,8 +1,8 @@
 package io.coppice.keeper;
 
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.RunRecords;
 import io.coppice.schemas.ContentDigest;
@@ -36,7 +36,7 @@ final class Submissions implements AutoCloseable {
   /**
    * @param since timestamp in milliseconds; older submissions are not needed
    */
-  Submissions(Log log, RunDefinition run, long since, IgnoredRecord.Listener ignored) {
+  Submissions(EventLog log, RunDefinition run, long since, IgnoredRecord.Listener ignored) {
     this.run = run;
     this.records = new RunRecords(log.serdes(), run, ignored);
     this.reader = new LogReader(log.cluster(), run.id());

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.run.privacy.RunKeys;
-import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.Signatures;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -2,7 +2,7 @@ package io.coppice.page;
 
 import io.coppice.page.live.LiveLog;
 import io.coppice.page.web.PageAccess;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
@@ -23,7 +23,7 @@ public final class PageServer implements AutoCloseable {
   private final EmbeddedServer server;
 
   /** Serves browsers on this machine, if possible on the default port. */
-  public static PageServer local(Log log) {
+  public static PageServer local(EventLog log) {
     try {
       return new PageServer(log, PageAccess.local(), LOOPBACK, USUAL_PORT);
     } catch (UserError taken) {
@@ -38,7 +38,7 @@ public final class PageServer implements AutoCloseable {
    * @param port 0 for a free one
    * @throws UserError if it cannot listen there
    */
-  public PageServer(Log log, PageAccess access, String host, int port) {
+  public PageServer(EventLog log, PageAccess access, String host, int port) {
     this.live = new LiveLog(log);
     this.context =
         ApplicationContext.builder()

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.SignatureRule;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -42,13 +42,13 @@ class PageServerTest {
 
   private final HttpClient client = HttpClient.newHttpClient();
   private EmbeddedCluster cluster;
-  private Log log;
+  private EventLog log;
   private PageServer server;
 
   @BeforeAll
   void start() {
     cluster = EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()));
-    log = Log.of(cluster.config());
+    log = EventLog.of(cluster.config());
     server = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
   }
 

@@ -22,10 +22,10 @@ import io.coppice.learning.statistics.Distribution;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.statistics.TableStatistics;
 import io.coppice.page.web.PageAccess;
-import io.coppice.run.algorithm.statistics.StatisticsReport;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.algorithm.statistics.StatisticsReport;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RejectReason;
@@ -61,14 +61,14 @@ class PageTest {
 
   private TestBrowser chromium;
   private EmbeddedCluster cluster;
-  private Log log;
+  private EventLog log;
   private PageServer server;
 
   @BeforeAll
   void start() {
     chromium = new TestBrowser();
     cluster = EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()));
-    log = Log.of(cluster.config());
+    log = EventLog.of(cluster.config());
     server = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
   }
 

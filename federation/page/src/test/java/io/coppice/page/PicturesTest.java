@@ -9,7 +9,7 @@ import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.awt.image.DataBuffer;
@@ -45,7 +45,7 @@ class PicturesTest {
 
   private static final Path IMAGES = Repository.file("docs/images");
   private static final int FRAMES = 31;
-  private static final int MOST_BYTES = 2_000_000;
+  private static final int MAX_BYTES = 2_000_000;
 
   /** Draws the stool and a line of text on a separate picture. */
   private static final String FRAME =
@@ -75,8 +75,8 @@ class PicturesTest {
     try (TestBrowser chromium = new TestBrowser();
         EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
         PageServer server =
-            new PageServer(Log.of(cluster.config()), PageAccess.local(), "127.0.0.1", 0)) {
-      RunDefinition run = Log.of(cluster.config()).find(Optional.empty()).orElseThrow();
+            new PageServer(EventLog.of(cluster.config()), PageAccess.local(), "127.0.0.1", 0)) {
+      RunDefinition run = EventLog.of(cluster.config()).find(Optional.empty()).orElseThrow();
       String address = server.address() + "/#/run/" + run.id();
       for (ColorScheme scheme : List.of(ColorScheme.LIGHT, ColorScheme.DARK)) {
         try (BrowserContext context = context(chromium, scheme, 1280, 760)) {
@@ -101,7 +101,7 @@ class PicturesTest {
         write(frames, IMAGES.resolve("pruning.gif"));
       }
     }
-    assertThat(Files.size(IMAGES.resolve("pruning.gif"))).isLessThan(MOST_BYTES);
+    assertThat(Files.size(IMAGES.resolve("pruning.gif"))).isLessThan(MAX_BYTES);
   }
 
   private static BrowserContext context(

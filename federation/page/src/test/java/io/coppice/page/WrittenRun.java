@@ -4,7 +4,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentRound;
@@ -40,7 +40,7 @@ final class WrittenRun implements AutoCloseable {
 
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
-  private final Log log;
+  private final EventLog log;
   private final RunDefinition run;
   private final RunState state;
   private final Map<String, Long> weights = new HashMap<>();
@@ -49,7 +49,7 @@ final class WrittenRun implements AutoCloseable {
   private MaskPublished mask;
 
   /** Defines a run and writes everything up to its first round. */
-  WrittenRun(Log log, TrainingRun definition) throws InterruptedException {
+  WrittenRun(EventLog log, TrainingRun definition) throws InterruptedException {
     this.log = log;
     this.run = log.define(definition);
     this.state = new RunState(run);

@@ -1,6 +1,5 @@
 package io.coppice.partner;
 
-import io.coppice.schemas.LogKeys;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
@@ -8,6 +7,7 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
+import io.coppice.common.LockFile;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
@@ -30,7 +30,7 @@ import io.coppice.partner.trainer.TrainerWorkload;
 import io.coppice.run.AgentData;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
@@ -41,8 +41,8 @@ import io.coppice.run.relay.RelayTransport;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
-import io.coppice.common.LockFile;
-import io.coppice.service.Chores;
+import io.coppice.schemas.LogKeys;
+import io.coppice.service.PeriodicTasks;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,13 +83,13 @@ public final class PartnerNode implements AutoCloseable {
   private static final int NEWS_LINES = 12;
   private static final Duration LOOK = Duration.ofMillis(500);
 
-  private final Chores chores = new Chores(this::complain);
+  private final PeriodicTasks chores = new PeriodicTasks(this::complain);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final PartnerHome home;
   private final Consumer<PartnerEvent> listener;
   private final LockFile lock;
-  private final Supplier<Log> connection;
-  private final Log log;
+  private final Supplier<EventLog> connection;
+  private final EventLog log;
   private final ConsentPolicy consent;
   private final Questions questions;
   private final AgentService agent;
@@ -243,7 +243,7 @@ public final class PartnerNode implements AutoCloseable {
     public boolean answerQuestions() throws InterruptedException {
       if (home.hasConsented() && home.isInUse()) {
         rememberAnswers();
-        Log log = Log.of(home.member(invitation, proxy).cluster());
+        EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
         boolean wasOpen = Questions.askNoise(home, approver, say);
         return new Questions(home, log, approver, say).askAbout(log.runs()) || wasOpen;
@@ -352,7 +352,7 @@ public final class PartnerNode implements AutoCloseable {
     return data;
   }
 
-  private Log connect() throws InterruptedException {
+  private EventLog connect() throws InterruptedException {
     for (Set<String> told = new HashSet<>(); ; Thread.sleep(Duration.ofSeconds(1))) {
       try {
         return connection.get();

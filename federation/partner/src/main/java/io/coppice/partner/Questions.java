@@ -1,10 +1,10 @@
 package io.coppice.partner;
 
 import io.coppice.consent.Budget;
+import io.coppice.consent.ConsentDecision.Ask;
+import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
-import io.coppice.consent.Decision.Ask;
-import io.coppice.consent.Decision.Subject;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.PartnerSets.Word;
@@ -13,7 +13,7 @@ import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.relay.KeyWords;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.RelayTransport;
@@ -48,7 +48,7 @@ final class Questions {
 
   private final PartnerHome home;
   private final ConsentPolicy consent;
-  private final Log log;
+  private final EventLog log;
   private final Approver approver;
   private final Consumer<String> say;
 
@@ -58,7 +58,7 @@ final class Questions {
   /** They take long to compute, on purpose. */
   private final Map<Partner, String> keyWords = new HashMap<>();
 
-  Questions(PartnerHome home, Log log, Approver approver, Consumer<String> say) {
+  Questions(PartnerHome home, EventLog log, Approver approver, Consumer<String> say) {
     this.home = home;
     this.consent = new ConsentPolicy(home);
     this.log = log;
@@ -85,7 +85,7 @@ final class Questions {
   /** Asks what a new partner must answer before it takes part. Later starts wait for nothing. */
   void askFirst(boolean allowsOpenRuns, boolean hasTrainer) throws InterruptedException {
     if (!home.hasConsented()) {
-      Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : Settings.LEAST_PARTNERS);
+      Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : Settings.MIN_PARTNERS);
       Set<Partner> former = former(partners);
       if (!isYes(keyCheck(partners, former))) {
         throw UserError.failed(
@@ -152,7 +152,7 @@ final class Questions {
       }
     }
     // A newcomer calls before its first run, so the others need its words now.
-    joined(invited(), Settings.LEAST_PARTNERS)
+    joined(invited(), Settings.MIN_PARTNERS)
         .filter(all -> !areKnown(all))
         .ifPresent(this::askPartners);
     return asked.size() > before;

@@ -31,7 +31,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   private static final int CROWDED_ENTRIES = 50;
 
   /** Of the log, for one answer with values. */
-  private static final int MOST_READS = 8;
+  private static final int MAX_READS = 8;
 
   /** Records of other runs move the offsets at once, but wake nobody who waits at the end. */
   byte[] index() throws IOException, InterruptedException {
@@ -62,13 +62,13 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   /** Some values in a row. It may end anywhere, and is empty if the log lacks the first one. */
   byte[] values() throws InterruptedException {
     String[] words = request.value("at").split(",");
-    if (words.length > Wire.MOST_VALUES) {
-      throw Refusal.of(400, "A request may ask for at most %d values.", Wire.MOST_VALUES);
+    if (words.length > Wire.MAX_VALUES) {
+      throw Refusal.of(400, "A request may ask for at most %d values.", Wire.MAX_VALUES);
     }
     Deque<Map<Place, Long>> wanted = new ArrayDeque<>(Stream.of(words).map(Wire::offsets).toList());
     int skip = (int) Request.number(request.value("skip"), Topic.MAX_RECORD_BYTES);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    for (int read = 0; read < MOST_READS && !wanted.isEmpty(); read++) {
+    for (int read = 0; read < MAX_READS && !wanted.isEmpty(); read++) {
       int before = wanted.size();
       boolean isWhole = copy(wanted, read == 0 ? skip : 0, out);
       if (!isWhole || wanted.size() == before) {

@@ -2,6 +2,7 @@ package io.coppice.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.WholeFile;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.NoiseTerms;
@@ -9,7 +10,6 @@ import io.coppice.run.user.UserError;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
-import io.coppice.common.WholeFile;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.KeyFileException;
 import io.coppice.schemas.keys.PublicKeys;

@@ -8,7 +8,7 @@ import io.coppice.run.log.RecordSource.Fetched;
 import io.coppice.run.log.Transport;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import io.micrometer.core.instrument.Counter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -48,7 +48,7 @@ final class Reads implements AutoCloseable {
       new ArrayBlockingQueue<>(READERS, true);
   private final Map<String, Lock> turns = new ConcurrentHashMap<>();
   private final LogTail tail;
-  private final Supervised<Supervised.Work> follower;
+  private final RestartingWorker<RestartingWorker.Work> follower;
 
   /**
    * @param news sees each new record before partners do
@@ -75,9 +75,9 @@ final class Reads implements AutoCloseable {
                   return reader.offsets(places, RecordSource.END);
                 }));
     // Follows the log from where the last attempt has stopped.
-    Supplier<Supervised.Work> attempts =
+    Supplier<RestartingWorker.Work> attempts =
         () ->
-            new Supervised.Work() {
+            new RestartingWorker.Work() {
               @Override
               public void run() {
                 try (RecordSource source = Transport.of(cluster.forFollowing()).source()) {
@@ -85,7 +85,7 @@ final class Reads implements AutoCloseable {
                 }
               }
             };
-    this.follower = new Supervised<>("relay-tail", () -> null, attempts, failures);
+    this.follower = new RestartingWorker<>("relay-tail", () -> null, attempts, failures);
     follower.start();
   }
 

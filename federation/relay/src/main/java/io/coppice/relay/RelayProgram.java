@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
-import io.coppice.relay.RelayServer.Door;
-import io.coppice.run.log.Log;
+import io.coppice.relay.RelayServer.Endpoint;
+import io.coppice.run.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.Program;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -35,14 +35,14 @@ public final class RelayProgram extends Program {
   }
 
   @Override
-  protected RelayServer start(Log log, MeterRegistry meters) {
-    Door door =
+  protected RelayServer start(EventLog log, MeterRegistry meters) {
+    Endpoint endpoint =
         tls
-            ? Door.open(coalition, port)
-            : new Door(
+            ? Endpoint.open(coalition, port)
+            : new Endpoint(
                 coalition.address().toString(),
                 new InetSocketAddress("127.0.0.1", port),
                 Optional.empty());
-    return new RelayServer(log, coalition.partners(), door, meters);
+    return new RelayServer(log, coalition.partners(), endpoint, meters);
   }
 }

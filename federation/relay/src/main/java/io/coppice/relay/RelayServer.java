@@ -3,7 +3,7 @@ package io.coppice.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.relay.Partners.Partner;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.Wire;
@@ -78,7 +78,7 @@ public final class RelayServer implements Service {
   private static final Logger LOG = LoggerFactory.getLogger(RelayServer.class);
 
   /** Of a partner. A request stays open for a while after its connection is closed. */
-  private static final int MOST_REQUESTS = 2 * Gate.MOST_CONNECTIONS;
+  private static final int MAX_REQUESTS = 2 * ClientThrottle.MAX_CONNECTIONS;
 
   /** Between two failures in the log. Anybody may find a request that fails. */
   private static final Duration QUIET = Duration.ofSeconds(10);
@@ -90,11 +90,11 @@ public final class RelayServer implements Service {
    * @param listen address and port of this machine
    * @param tls empty behind a proxy that speaks HTTPS for it
    */
-  public record Door(String address, InetSocketAddress listen, Optional<SSLContext> tls) {
+  public record Endpoint(String address, InetSocketAddress listen, Optional<SSLContext> tls) {
 
     /** Listens on all addresses of this machine. */
-    public static Door open(Coalition coalition, int port) {
-      return new Door(
+    public static Endpoint open(Coalition coalition, int port) {
+      return new Endpoint(
           coalition.address().toString(),
           new InetSocketAddress(port),
           Optional.of(coalition.key().tls()));
@@ -104,7 +104,7 @@ public final class RelayServer implements Service {
      * Listens only on loopback if the address says so. Names are not looked up: many machines map
      * their public name to 127.0.1.1.
      */
-    public Door narrowed() {
+    public Endpoint narrowed() {
       String host = URI.create(address).getHost();
       try {
         InetAddress named =
@@ -112,7 +112,7 @@ public final class RelayServer implements Service {
                 ? InetAddress.getLoopbackAddress()
                 : InetAddress.ofLiteral(host);
         return named.isLoopbackAddress()
-            ? new Door(address, new InetSocketAddress(named, listen.getPort()), tls)
+            ? new Endpoint(address, new InetSocketAddress(named, listen.getPort()), tls)
             : this;
       } catch (IllegalArgumentException e) {
         return this; // a name
@@ -124,7 +124,7 @@ public final class RelayServer implements Service {
   private final Sessions sessions;
   private final Reads reads;
   private final Writes writes;
-  private final News news;
+  private final ChangeNotifier news;
   private final SchemaRegistry registry;
   private final LogSerdes serdes;
   private final String topicPrefix;
@@ -135,31 +135,31 @@ public final class RelayServer implements Service {
   private final Map<String, Integer> openRequests = new ConcurrentHashMap<>();
 
   /**
-   * Opens the door.
+   * Opens the endpoint.
    *
    * @throws UserError if the port cannot be opened
    */
-  public RelayServer(Log log, Partners partners, Door door, MeterRegistry meters) {
+  public RelayServer(EventLog log, Partners partners, Endpoint endpoint, MeterRegistry meters) {
     Counter failures =
         Counter.builder("coppice.relay.failures")
             .description("Times that the relay's work on the log failed and started over")
             .register(meters);
     this.partners = partners;
-    this.sessions = new Sessions(partners, door.address(), InstantSource.system());
+    this.sessions = new Sessions(partners, endpoint.address(), InstantSource.system());
     this.registry = Transport.of(log.cluster()).registry();
     this.serdes = log.serdes();
     this.topicPrefix = log.cluster().topicPrefix();
     log.serdes().registerAll(topicPrefix);
-    Allowances allowances = new Allowances(serdes);
+    WriteQuotas allowances = new WriteQuotas(serdes);
     this.reads = new Reads(log.cluster(), allowances::follow, failures);
-    this.news = new News(reads.tail(), this::partnerLines);
-    this.http = context(door).singletons(this).start();
+    this.news = new ChangeNotifier(reads.tail(), this::partnerLines);
+    this.http = context(endpoint).singletons(this).start();
     EmbeddedServer server = http.getBean(EmbeddedServer.class);
     // In a container, the directory for temporary files is memory.
     Path spools = partners.directory().toAbsolutePath().getParent();
     http.getBean(NettyServerCustomizer.Registry.class)
-        .register(new Gate(sessions, door.tls(), spools));
-    String id = topicPrefix + "relay." + door.listen().getPort();
+        .register(new ClientThrottle(sessions, endpoint.tls(), spools));
+    String id = topicPrefix + "relay." + endpoint.listen().getPort();
     this.writes = new Writes(log, id, new Uploads(spools), reads, allowances, failures);
     try {
       server.start();
@@ -170,21 +170,21 @@ public final class RelayServer implements Service {
       throw UserError.failed(
           e,
           "Port %d of %s cannot be opened for partners: %s.",
-          door.listen().getPort(),
-          door.listen().getHostString(),
+          endpoint.listen().getPort(),
+          endpoint.listen().getHostString(),
           Objects.requireNonNullElse(e.getCause(), e).getMessage());
     }
     writes.start(); // not sooner: it would fence the relay that has the port
-    LOG.info("partners reach the log at {}", door.address());
+    LOG.info("partners reach the log at {}", endpoint.address());
   }
 
-  private static ApplicationContextBuilder context(Door door) {
+  private static ApplicationContextBuilder context(Endpoint endpoint) {
     Map<String, Object> settings =
         Map.of(
             "micronaut.server.host",
-            door.listen().getHostString(),
+            endpoint.listen().getHostString(),
             "micronaut.server.port",
-            door.listen().getPort(),
+            endpoint.listen().getPort(),
             "micronaut.server.idle-timeout",
             "60s",
             "micronaut.server.netty.max-header-size",
@@ -249,8 +249,8 @@ public final class RelayServer implements Service {
     Partner partner = sessions.partner(request.token());
     int open = openRequests.merge(partner.name(), 1, Integer::sum);
     try {
-      if (open > MOST_REQUESTS) {
-        throw Refusal.of(429, "Partner %s has %d open requests.", partner.name(), MOST_REQUESTS);
+      if (open > MAX_REQUESTS) {
+        throw Refusal.of(429, "Partner %s has %d open requests.", partner.name(), MAX_REQUESTS);
       }
       return answer(partner, request);
     } finally {
@@ -285,13 +285,13 @@ public final class RelayServer implements Service {
       case "GET values" -> new Deliveries(reads, partner, request).values();
       case "PUT writes" -> {
         checkOpen(partner, request);
-        int part = (int) Request.number(request.word(1), Wire.MOST_PARTS);
+        int part = (int) Request.number(request.word(1), Wire.MAX_PARTS);
         writes.upload(partner, request.word(0), part, request.upload());
         yield bytes("Kept.");
       }
       case "POST writes" -> {
         checkOpen(partner, request);
-        int parts = (int) Request.number(request.value("parts"), Wire.MOST_PARTS);
+        int parts = (int) Request.number(request.value("parts"), Wire.MAX_PARTS);
         yield bytes(String.valueOf(writes.commit(partner, request.word(0), parts, request)));
       }
       default -> throw Refusal.of(404, "A relay has no '%s'.", request.route());

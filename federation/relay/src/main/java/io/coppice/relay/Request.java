@@ -78,8 +78,8 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
     }
   }
 
-  Gate.Connection connection() {
-    return http.getChannelHandlerContext().channel().attr(Gate.CONNECTION).get();
+  ClientThrottle.Connection connection() {
+    return http.getChannelHandlerContext().channel().attr(ClientThrottle.CONNECTION).get();
   }
 
   /** The body of a write. */

@@ -19,10 +19,10 @@ import java.util.function.Predicate;
 final class Uploads implements AutoCloseable {
 
   /** Of a partner, which may have many agents. */
-  static final int MOST = 100;
+  static final int MAX = 100;
 
   /** Of those, so many may exceed {@link Wire#PART_BYTES}. */
-  static final int MOST_LARGE = 8;
+  static final int MAX_LARGE = 8;
 
   private static final Duration LONGEST_SILENCE = Duration.ofHours(1);
 
@@ -92,7 +92,7 @@ final class Uploads implements AutoCloseable {
       Part before = upload.parts.get(number);
       long from = before == null ? upload.spool.size() : before.from();
       if (before == null) {
-        long counted = upload.counted + Math.max(length, Wire.LEAST_PART_BYTES);
+        long counted = upload.counted + Math.max(length, Wire.MIN_PART_BYTES);
         if (counted > Wire.PART_BYTES) {
           enlarge(id, upload);
         }
@@ -109,7 +109,7 @@ final class Uploads implements AutoCloseable {
   private synchronized Upload open(Id id) throws IOException {
     if (!uploads.containsKey(id)) {
       forgetSilent(LONGEST_SILENCE, _ -> true);
-      checkRoom(id.partner(), MOST, _ -> true);
+      checkRoom(id.partner(), MAX, _ -> true);
       uploads.put(id, new Upload(new Spool(directory)));
     }
     uploads.get(id).touched = System.nanoTime();
@@ -117,7 +117,7 @@ final class Uploads implements AutoCloseable {
   }
 
   private synchronized void enlarge(Id id, Upload upload) {
-    checkRoom(id.partner(), MOST_LARGE, other -> other.isLarge && other != upload);
+    checkRoom(id.partner(), MAX_LARGE, other -> other.isLarge && other != upload);
     upload.isLarge = true;
   }
 

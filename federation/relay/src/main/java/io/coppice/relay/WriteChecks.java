@@ -1,9 +1,9 @@
 package io.coppice.relay;
 
-import io.coppice.relay.Allowances.Writer;
 import io.coppice.relay.Partners.Partner;
+import io.coppice.relay.WriteQuotas.Writer;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.Place;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Wire.Written;
@@ -56,12 +56,12 @@ final class WriteChecks {
    */
   private record Sender(String run, String agent, String key, int shard, boolean isSigned) {}
 
-  private final Log log;
+  private final EventLog log;
   private final ToIntFunction<Topic> partitions;
   private volatile Map<String, RunDefinition> runs = Map.of();
   private long refreshed = System.nanoTime() - REFRESH_NANOS;
 
-  WriteChecks(Log log, ToIntFunction<Topic> partitions) {
+  WriteChecks(EventLog log, ToIntFunction<Topic> partitions) {
     this.log = log;
     this.partitions = partitions;
   }
@@ -69,7 +69,7 @@ final class WriteChecks {
   /**
    * Checks a transaction.
    *
-   * @return what it counts for the {@link Allowances} of its writers
+   * @return what it counts for the {@link WriteQuotas} of its writers
    * @throws Refusal if the partner may not write one of its records
    */
   Map<Writer, Long> check(Partner partner, List<Written> records) {
@@ -79,7 +79,7 @@ final class WriteChecks {
     Map<Writer, Long> bytes = new HashMap<>();
     for (Written record : records) {
       bytes.merge(
-          check(partner, record), record.value().length + Allowances.RECORD_BYTES, Long::sum);
+          check(partner, record), record.value().length + WriteQuotas.RECORD_BYTES, Long::sum);
     }
     // The operator's evaluator may have to catch up with all rounds of a finished run.
     return partner.name().equals(Partners.EVALUATOR) ? Map.of() : bytes;

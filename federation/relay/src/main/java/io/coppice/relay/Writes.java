@@ -1,19 +1,19 @@
 package io.coppice.relay;
 
+import io.coppice.common.Figures;
 import io.coppice.relay.Partners.Partner;
 import io.coppice.relay.Uploads.Id;
 import io.coppice.relay.Uploads.Whole;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
 import io.coppice.run.log.RecordSource;
 import io.coppice.run.log.Transport;
 import io.coppice.run.relay.Wire.Written;
-import io.coppice.common.Figures;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Topic;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -88,13 +88,13 @@ final class Writes implements AutoCloseable {
   private final Transport kafka;
   private final String transactionalId;
   private final WriteChecks checks;
-  private final Allowances allowances;
+  private final WriteQuotas allowances;
   private final Reads reads;
   private final Uploads uploads;
   private final Semaphore budget = new Semaphore(BUDGET_KB, true);
   private final Map<String, Semaphore> turns = new ConcurrentHashMap<>();
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
-  private final Supervised<Writer> writer;
+  private final RestartingWorker<Writer> writer;
 
   private final Cache<Id, CompletableFuture<Long>> commits = new LRUCache<>(REMEMBERED);
 
@@ -102,11 +102,11 @@ final class Writes implements AutoCloseable {
    * @param transactionalId must be the same after a restart, and another one for each relay
    */
   Writes(
-      Log log,
+      EventLog log,
       String transactionalId,
       Uploads uploads,
       Reads reads,
-      Allowances allowances,
+      WriteQuotas allowances,
       Counter failures) {
     this.uploads = uploads;
     this.kafka = Transport.of(log.cluster());
@@ -114,7 +114,7 @@ final class Writes implements AutoCloseable {
     this.checks = new WriteChecks(log, reads::partitions);
     this.allowances = allowances;
     this.reads = reads;
-    this.writer = new Supervised<>("relay-writer", () -> null, Writer::new, failures);
+    this.writer = new RestartingWorker<>("relay-writer", () -> null, Writer::new, failures);
   }
 
   /** Fences an earlier relay with the same id. */
@@ -216,7 +216,7 @@ final class Writes implements AutoCloseable {
   private <V> V inMemory(
       Partner partner,
       Whole whole,
-      BiFunction<List<Written>, Map<Allowances.Writer, Long>, Future<V>> task)
+      BiFunction<List<Written>, Map<WriteQuotas.Writer, Long>, Future<V>> task)
       throws IOException, InterruptedException, ExecutionException {
     if (whole.bytes() > HEAP / 2) {
       throw Refusal.of(
@@ -232,7 +232,7 @@ final class Writes implements AutoCloseable {
     budget.acquireUninterruptibly(share);
     try {
       List<Written> records;
-      Map<Allowances.Writer, Long> bytes;
+      Map<WriteQuotas.Writer, Long> bytes;
       try {
         records = whole.read();
         bytes = checks.check(partner, records);
@@ -247,7 +247,7 @@ final class Writes implements AutoCloseable {
   }
 
   /** Writes what waits. A new one aborts the transaction that the old one has left open. */
-  private final class Writer extends Supervised.Work {
+  private final class Writer extends RestartingWorker.Work {
 
     @Override
     public void run() {
@@ -290,7 +290,7 @@ final class Writes implements AutoCloseable {
   }
 
   /** Finds a transaction that was written before the relay or its writer started over. */
-  private Optional<Entry> find(Partner partner, Mark record, Gate.Connection payer)
+  private Optional<Entry> find(Partner partner, Mark record, ClientThrottle.Connection payer)
       throws ExecutionException, InterruptedException {
     Commit nothing = new Commit(List.of(), new CompletableFuture<>());
     waiting.add(nothing);

@@ -10,9 +10,9 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.relay.RelayServer.Door;
+import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.Place;
 import io.coppice.run.log.RecordSink;
@@ -88,7 +88,7 @@ class RelayServerTest {
 
   @TempDir private static Path directory;
   private static EmbeddedCluster cluster;
-  private static Log kafka;
+  private static EventLog kafka;
   private static Coalition coalition;
   private static RelayServer relay;
   private static RunDefinition run;
@@ -96,7 +96,7 @@ class RelayServerTest {
   @BeforeAll
   static void open() throws Exception {
     cluster = EmbeddedCluster.startTemporary(new Sizing(2, 1, Optional.empty()));
-    kafka = Log.of(cluster.config());
+    kafka = EventLog.of(cluster.config());
     run = kafka.define(Definitions.run("open-run").build());
     int port;
     try (ServerSocket socket = new ServerSocket(0)) {
@@ -107,8 +107,8 @@ class RelayServerTest {
   }
 
   private static RelayServer start() {
-    Door door = Door.open(coalition, coalition.address().getPort());
-    return new RelayServer(kafka, coalition.partners(), door, new SimpleMeterRegistry());
+    Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort());
+    return new RelayServer(kafka, coalition.partners(), endpoint, new SimpleMeterRegistry());
   }
 
   @AfterAll
@@ -139,7 +139,7 @@ class RelayServerTest {
     return member(invitation, keyFile);
   }
 
-  private static void sendRound(TransactionalWriter writer, Log log, String agent, int round) {
+  private static void sendRound(TransactionalWriter writer, EventLog log, String agent, int round) {
     writer.sendByRun(Topic.METRICS, log.serdes().metrics, run.id(), metric(agent, round));
   }
 
@@ -147,7 +147,7 @@ class RelayServerTest {
     return new MetricEntry(run.id(), new AgentRound(round, agent, 1.0, 1L, 1L));
   }
 
-  private static List<Integer> roundsOf(Log log, String agent) {
+  private static List<Integer> roundsOf(EventLog log, String agent) {
     List<Integer> rounds = new ArrayList<>();
     log.read(
         run,
@@ -164,7 +164,7 @@ class RelayServerTest {
 
   @Test
   void partnerReadsAndWritesTheLogAsIfItWereThere() throws Exception {
-    Log log = Log.of(join("reader").cluster());
+    EventLog log = EventLog.of(join("reader").cluster());
     assertThat(log.runs()).extracting(RunDefinition::id).containsExactly(run.id());
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id());
         LogReader reader = new LogReader(log.cluster())) {
@@ -191,7 +191,7 @@ class RelayServerTest {
 
   @Test
   void partnerCannotWriteForOthersOrTheOperator() throws Exception {
-    Log log = Log.of(join("forger").cluster());
+    EventLog log = EventLog.of(join("forger").cluster());
     join("victim");
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
       writer.begin();
@@ -251,7 +251,7 @@ class RelayServerTest {
   }
 
   private static void evaluate(Membership member) {
-    Log log = Log.of(member.cluster());
+    EventLog log = EventLog.of(member.cluster());
     RoundEvaluated figures = new RoundEvaluated(0, "evaluator", 10, 0.5, 1.0, 1.0, 0.1, null);
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
       writer.begin();
@@ -263,7 +263,7 @@ class RelayServerTest {
 
   @Test
   void repeatedCommitIsWrittenOnceEvenIfTheRelayHasForgottenIt() throws Exception {
-    Log log = Log.of(join("repeater").cluster());
+    EventLog log = EventLog.of(join("repeater").cluster());
     byte[] value =
         log.serdes().metrics.serialize(log.cluster().name(Topic.METRICS), metric("repeater", 1));
     Written record = new Written(new Place(Topic.METRICS, 0), run.id(), value);
@@ -304,7 +304,7 @@ class RelayServerTest {
                 + " If the operator has restored a backup, it must invite you again; keep your directory.");
     redeem(newer, directory.resolve("invited-again.pem"));
     assertThatThrownBy(
-            () -> Log.of(member(newer, directory.resolve("invited.pem")).cluster()).runs())
+            () -> EventLog.of(member(newer, directory.resolve("invited.pem")).cluster()).runs())
         .hasMessageStartingWith("The login of partner invited is not signed with the key");
   }
 
@@ -348,7 +348,7 @@ class RelayServerTest {
 
   @Test
   void partnersGetTheSchemasOfWhatTheyWrite() throws Exception {
-    Log log = Log.of(join("foreigner").cluster());
+    EventLog log = EventLog.of(join("foreigner").cluster());
     String[] answer = Commits.get(log.cluster(), "/v1/schemas/metrics").split("\n", 2);
     assertThat(new Schema.Parser().parse(answer[1])).isEqualTo(log.serdes().metrics.schema());
     assertThat(Commits.get(log.cluster(), "/v1/schemas/" + answer[0])).contains("MetricEntry");
@@ -373,7 +373,7 @@ class RelayServerTest {
 
   @Test
   void endlessUploadIsRefused() throws Exception {
-    Log log = Log.of(join("endless").cluster());
+    EventLog log = EventLog.of(join("endless").cluster());
     try (TransactionalWriter writer = new TransactionalWriter(log.cluster(), "any", run.id())) {
       writer.begin();
       assertThatThrownBy(
@@ -531,7 +531,7 @@ class RelayServerTest {
         Line first = new Line(coalition, attacker).send("POST /v1/login HTTP/1.1\r\nX: y")) {
       assertThat(neighbour.send(request("GET /v1/log", "", login)).answer()).startsWith("200");
       // A single address would not get so many connections at once.
-      while (silent.size() < Gate.MOST_CONNECTIONS) {
+      while (silent.size() < ClientThrottle.MAX_CONNECTIONS) {
         silent.add(Line.plain(coalition, silent.size() < 20 ? attacker : Line.newAddress()));
       }
       assertThat(first.answer()).isEqualTo(Line.CLOSED);
@@ -625,7 +625,7 @@ class RelayServerTest {
   void partnerWritesOnlyAFewUpdatesUntilARoundCloses() throws Exception {
     String login = login(join("flooder"));
     String full = "429 flooder may write [0-9]+ bytes to run open-run until its next round closes.";
-    long most = Allowances.Writer.of(run, "flooder").most();
+    long most = WriteQuotas.Writer.of(run, "flooder").most();
     assertThat(most).isLessThan((1 << 20) + 7L * Long.BYTES * run.layout().size());
     for (int update = 0; update < most / 801_200; update++) {
       assertThat(commit(login, shard("flooder", 999, 800_000))).startsWith("200");
@@ -810,7 +810,7 @@ class RelayServerTest {
       assertThat(ask(index).length()).isBetween(1000, 10_000);
       assertThat(ask(request("GET /v1/values?at=rejects-1@0&skip=0", "", login)).length())
           .isBetween(1000, 40_000);
-      assertThat(roundsOf(Log.of(member.cluster()), "crowded")).hasSize(300).isSorted();
+      assertThat(roundsOf(EventLog.of(member.cluster()), "crowded")).hasSize(300).isSorted();
     } finally {
       for (Line line : lines) {
         line.close();
@@ -827,9 +827,9 @@ class RelayServerTest {
   void partnerCannotFillTheDiskWithUploads(@TempDir Path spools) throws Exception {
     try (Uploads uploads = new Uploads(spools);
         Spool empty = new Spool(spools)) {
-      int parts = Wire.PART_BYTES / Wire.LEAST_PART_BYTES;
-      for (int upload = 0; upload < Uploads.MOST; upload++) {
-        for (int part = 0; part < (upload < Uploads.MOST_LARGE ? 2 * parts : parts); part++) {
+      int parts = Wire.PART_BYTES / Wire.MIN_PART_BYTES;
+      for (int upload = 0; upload < Uploads.MAX; upload++) {
+        for (int part = 0; part < (upload < Uploads.MAX_LARGE ? 2 * parts : parts); part++) {
           uploads.keep(new Uploads.Id("filler", "" + upload), part, empty);
         }
       }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.Place;
@@ -74,7 +74,7 @@ class ThinLinkTest {
 
   @TempDir private static Path directory;
   private static EmbeddedCluster cluster;
-  private static Log kafka;
+  private static EventLog kafka;
   private static Coalition coalition;
   private static volatile RelayServer relay;
 
@@ -84,12 +84,12 @@ class ThinLinkTest {
   private final Random random = new Random(1);
   @TempDir private Path home;
   private BadLink link;
-  private Log log;
+  private EventLog log;
 
   @BeforeAll
   static void open() throws Exception {
     cluster = EmbeddedCluster.startTemporary(new Sizing(2, 1, Optional.empty()));
-    kafka = Log.of(cluster.config());
+    kafka = EventLog.of(cluster.config());
     try (ServerSocket socket = new ServerSocket(0)) {
       coalition =
           Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
@@ -98,8 +98,8 @@ class ThinLinkTest {
   }
 
   private static void startRelay() {
-    var door = RelayServer.Door.open(coalition, coalition.address().getPort());
-    relay = new RelayServer(kafka, coalition.partners(), door, new SimpleMeterRegistry());
+    var endpoint = RelayServer.Endpoint.open(coalition, coalition.address().getPort());
+    relay = new RelayServer(kafka, coalition.partners(), endpoint, new SimpleMeterRegistry());
   }
 
   @AfterAll
@@ -118,7 +118,7 @@ class ThinLinkTest {
         new Membership(
             invitation.address(), name, key, invitation.certificate(), Optional.of(link.address()));
     invitation.redeem(member, Voucher.agentOf(name, KeyFile.create(key)));
-    log = Log.of(member.cluster());
+    log = EventLog.of(member.cluster());
   }
 
   @AfterEach
@@ -149,11 +149,11 @@ class ThinLinkTest {
     return read(log, name, reader -> reader.followFromStart(topic));
   }
 
-  private static List<ByteBuffer> read(Log from, String run, Consumer<LogReader> follow) {
+  private static List<ByteBuffer> read(EventLog from, String run, Consumer<LogReader> follow) {
     List<Entry> entries = new ArrayList<>();
     try (LogReader reader = new LogReader(from.cluster(), run)) {
       follow.accept(reader);
-      Log.readToEnd(reader, entries::add);
+      EventLog.readToEnd(reader, entries::add);
     }
     return entries.stream().map(e -> ContentDigest.ofBytes(ByteBuffer.wrap(e.value()))).toList();
   }

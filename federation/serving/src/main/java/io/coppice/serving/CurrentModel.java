@@ -3,10 +3,10 @@ package io.coppice.serving;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.predict.Model;
-import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.schemas.Digests;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -85,7 +85,7 @@ public final class CurrentModel implements AutoCloseable {
   /** Changes whenever the model or one of its companion files does, also behind a link. */
   private static List<Object> stamp(Path path) {
     List<Object> stamp = new ArrayList<>();
-    for (Path part : List.of(path, Path.of(path + ".card.json"), KnownPhotos.beside(path))) {
+    for (Path part : List.of(path, Path.of(path + ".card.json"), NoveltyDetector.beside(path))) {
       try {
         stamp.add(Files.readAttributes(part, "fileKey,size,lastModifiedTime"));
       } catch (IOException e) {

@@ -1,5 +1,7 @@
 package io.coppice.serving;
 
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.predict.Model;
@@ -8,8 +10,6 @@ import io.coppice.learning.predict.Prediction;
 import io.coppice.learning.predict.TrackCrops;
 import io.coppice.learning.predict.TrackedObject;
 import io.coppice.learning.predict.TrackedObject.State;
-import io.coppice.common.Figures;
-import io.coppice.common.PlainText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -93,7 +93,7 @@ final class ObjectEvents {
         new VideoEvent(object.state() == State.MOVES ? "changes" : what, text)
             .with("track", object.track())
             .with("class", label)
-            .with("probability", AnswerWriter.rounded(probability(object.prediction())))
+            .with("probability", PredictionWriter.rounded(probability(object.prediction())))
             .with("box", List.of(box.left(), box.top(), box.right(), box.bottom())));
   }
 

@@ -1,9 +1,9 @@
 package io.coppice.serving;
 
+import io.coppice.common.Failures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.common.Failures;
 import io.coppice.schemas.Topic;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -1,11 +1,11 @@
 package io.coppice.serving;
 
-import io.coppice.serving.RecordPredictor.Answer;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.Row;
 import io.coppice.learning.data.table.RowWindows;
 import io.coppice.learning.data.table.TextRecords;
 import io.coppice.run.user.UserError;
+import io.coppice.serving.RecordPredictor.Answer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -20,10 +20,10 @@ import java.util.function.BooleanSupplier;
 /** Answers each line of CSV or JSON as soon as it arrives, in constant memory. */
 public final class PipePrediction {
 
-  private static final int MOST_BYTES = 1 << 20;
+  private static final int MAX_BYTES = 1 << 20;
 
   /** After so many broken lines at the start, the input is in another format. */
-  private static final int MOST_BROKEN = 100;
+  private static final int MAX_BROKEN = 100;
 
   private static final Optional<String> NO_KEY = Optional.of("");
 
@@ -42,7 +42,7 @@ public final class PipePrediction {
 
   /** Whether the input must be read as a whole: a JSON list, indented JSON, or UTF-16. */
   public boolean isDocument() throws IOException {
-    in.mark(MOST_BYTES);
+    in.mark(MAX_BYTES);
     int first = in.read();
     boolean isDocument = first == 0xff || first == 0xfe;
     if (first == '[' || first == '{') {
@@ -63,7 +63,7 @@ public final class PipePrediction {
     }
     long good = 0;
     long bad = 0;
-    for (byte[] line; (good > 0 || bad < MOST_BROKEN) && (line = nextLine()) != null; ) {
+    for (byte[] line; (good > 0 || bad < MAX_BROKEN) && (line = nextLine()) != null; ) {
       try {
         Optional<Row> row = records.parse(line).map(predictor.reader::read);
         good += row.filter(own -> own.absent().size() <= own.cells().size()).isPresent() ? 1 : 0;
@@ -89,7 +89,7 @@ public final class PipePrediction {
   public void run(Writer out, boolean isJson, boolean namesModel, BooleanSupplier isStopped)
       throws IOException {
     RowWindows windows = predictor.newWindows();
-    AnswerWriter writer = isJson ? new AnswerWriter(out, true, List.of()) : null;
+    PredictionWriter writer = isJson ? new PredictionWriter(out, true, List.of()) : null;
     // CSV needs its header first, and only a readable record tells which fields are copied.
     List<Map<String, Object>> waiting = new ArrayList<>();
     long number = 0;
@@ -103,14 +103,14 @@ public final class PipePrediction {
       if (answer.isPresent()) {
         waiting.add(row(++number, answer.get(), namesModel));
         predictor.counts.add(answer.get().prediction());
-        if (!answer.get().isBroken() || waiting.size() == MOST_BROKEN) {
+        if (!answer.get().isBroken() || waiting.size() == MAX_BROKEN) {
           titles = Optional.of(waiting.getLast());
         }
       } else if (!hadHeader && records.hasHeader()) {
         titles = Optional.of(row(0, ofHeader(), namesModel));
       }
       if (writer == null && titles.isPresent()) {
-        writer = new AnswerWriter(out, false, List.copyOf(titles.get().keySet()));
+        writer = new PredictionWriter(out, false, List.copyOf(titles.get().keySet()));
       }
       if (writer != null) {
         write(writer, waiting);
@@ -120,13 +120,13 @@ public final class PipePrediction {
     if (writer == null) {
       Map<String, Object> last =
           waiting.isEmpty() ? row(0, Answer.broken(""), namesModel) : waiting.getLast();
-      write(new AnswerWriter(out, false, List.copyOf(last.keySet())), waiting);
+      write(new PredictionWriter(out, false, List.copyOf(last.keySet())), waiting);
       out.flush();
     }
     predictor.checkDrift();
   }
 
-  private void write(AnswerWriter writer, List<Map<String, Object>> rows) throws IOException {
+  private void write(PredictionWriter writer, List<Map<String, Object>> rows) throws IOException {
     for (Map<String, Object> row : rows) {
       writer
           .write(row)
@@ -154,7 +154,7 @@ public final class PipePrediction {
   }
 
   private Optional<Answer> answer(byte[] line, RowWindows windows, long number) {
-    if (line.length > MOST_BYTES) {
+    if (line.length > MAX_BYTES) {
       return Optional.of(Answer.broken("is longer than 1 MB"));
     }
     try {
@@ -165,7 +165,7 @@ public final class PipePrediction {
   }
 
   private Map<String, Object> row(long number, Answer answer, boolean namesModel) {
-    return AnswerWriter.row(
+    return PredictionWriter.row(
         Map.of("row", number),
         answer,
         predictor.current.data(),
@@ -177,7 +177,7 @@ public final class PipePrediction {
     ByteArrayOutputStream line = new ByteArrayOutputStream(256);
     int next;
     while ((next = in.read()) >= 0 && next != '\n') {
-      if (line.size() <= MOST_BYTES) {
+      if (line.size() <= MAX_BYTES) {
         line.write(next);
       }
     }

@@ -1,5 +1,7 @@
 package io.coppice.serving;
 
+import io.coppice.common.Figures;
+import io.coppice.common.TextTable;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.image.Box;
@@ -12,8 +14,6 @@ import io.coppice.learning.predict.Model;
 import io.coppice.learning.predict.PredictedData;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.common.Figures;
-import io.coppice.common.TextTable;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.io.Writer;
@@ -111,7 +111,7 @@ public final class PredictionReport {
     if (addsLabel) {
       titles.add("label");
     }
-    AnswerWriter writer = new AnswerWriter(out, isJson, titles, model);
+    PredictionWriter writer = new PredictionWriter(out, isJson, titles, model);
     TextTable first = new TextTable(writer.titles().size(), writer.titles().toArray(String[]::new));
     // People put the answers beside their table, so each of its rows needs a line.
     BitSet leftOut = data.leftOutRows();
@@ -146,10 +146,10 @@ public final class PredictionReport {
    */
   public List<String> notes(OptionalDouble tested) {
     List<String> notes =
-        new ArrayList<>((data.size() < Drift.LEAST_SAMPLES ? data : answers.inputs()).notes());
+        new ArrayList<>((data.size() < Drift.MIN_SAMPLES ? data : answers.inputs()).notes());
     rows.ifPresent(table -> notes.addAll(table.notes()));
     notes.addAll(aboutPictures);
-    AnswerCounts counts = new AnswerCounts();
+    PredictionMetrics counts = new PredictionMetrics();
     IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(counts::add);
     data.leftOutRows().stream().forEach(_ -> counts.add(LEFT_OUT));
     notes.add(counts.summary());

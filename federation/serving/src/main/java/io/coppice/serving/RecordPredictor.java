@@ -37,7 +37,7 @@ public final class RecordPredictor {
 
   final CurrentModel current;
   final RowReader reader;
-  final AnswerCounts counts;
+  final PredictionMetrics counts;
   final PrintWriter err;
   private final String source;
   private final Set<String> told = new HashSet<>();
@@ -52,7 +52,7 @@ public final class RecordPredictor {
       CurrentModel current,
       TableOptions options,
       String source,
-      AnswerCounts counts,
+      PredictionMetrics counts,
       PrintWriter err) {
     this.current = current;
     this.source = source;

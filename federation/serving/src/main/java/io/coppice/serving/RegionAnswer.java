@@ -1,9 +1,9 @@
 package io.coppice.serving;
 
-import io.coppice.learning.data.Notation;
-import io.coppice.learning.predict.Prediction;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
+import io.coppice.learning.data.Notation;
+import io.coppice.learning.predict.Prediction;
 import java.util.function.Consumer;
 
 /** The smoothed answer for a region, or for the whole frame. It tells when that changes. */
@@ -54,7 +54,7 @@ final class RegionAnswer {
           new VideoEvent("changes", prefix + answer + text)
               .with("region", name.isEmpty() ? null : name)
               .with("class", value)
-              .with("probability", AnswerWriter.rounded(probability)));
+              .with("probability", PredictionWriter.rounded(probability)));
       shown = answer;
       shownAt = millis;
     }

@@ -1,16 +1,16 @@
 package io.coppice.serving;
 
-import io.coppice.serving.RecordPredictor.Answer;
+import io.coppice.common.Failures;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.AvroRows;
 import io.coppice.learning.data.table.RowWindows;
 import io.coppice.learning.data.table.TextRecords;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ConfluentSchemaRegistry;
-import io.coppice.common.Failures;
 import io.coppice.schemas.SchemaRegistry;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
 import io.coppice.service.StopSignal;
+import io.coppice.serving.RecordPredictor.Answer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -62,13 +62,13 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private static final int TAKEOVER_MILLIS = 10_000;
 
   /** To rebuild its windows, a partition's new owner reads at most so many old records. */
-  private static final long MOST_REPLAYED = 100_000;
+  private static final long MAX_REPLAYED = 100_000;
 
   /** If a topic starts with so many records in another format, an option is wrong. */
   private static final int SUSPICIOUS = 10;
 
   /** An answer that the brokers refuse would stop all others. */
-  private static final int MOST_BYTES = 100_000;
+  private static final int MAX_BYTES = 100_000;
 
   /** Confluent's wire format: a zero, and the schema's id. */
   private static final int HEADER = 1 + Integer.BYTES;
@@ -269,7 +269,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       }
       long next = records.nextOffsets().get(id).offset();
       if (next > partition.resumeAt) {
-        long oldest = Math.max(partition.windows.oldest().orElse(next), next - MOST_REPLAYED);
+        long oldest = Math.max(partition.windows.oldest().orElse(next), next - MAX_REPLAYED);
         offsets.put(id, new OffsetAndMetadata(next, oldest == next ? "" : "" + oldest));
       }
     }
@@ -350,8 +350,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     place.put("offset", record.offset());
     CurrentModel model = predictor.current;
     byte[] json =
-        AnswerWriter.json(AnswerWriter.row(place, answer, model.data(), Optional.of(model.name())));
-    if (json.length > MOST_BYTES && !answer.copied().isEmpty()) {
+        PredictionWriter.json(
+            PredictionWriter.row(place, answer, model.data(), Optional.of(model.name())));
+    if (json.length > MAX_BYTES && !answer.copied().isEmpty()) {
       predictor.tellOnce(
           "large", "Warning: Records above 100 kB get answers without their fields.");
       return reply(record, new Answer(Map.of(), answer.prediction(), false));

@@ -1,6 +1,6 @@
 package io.coppice.serving;
 
-import io.coppice.serving.Ffmpeg.Timed;
+import io.coppice.common.Figures;
 import io.coppice.common.Numbers;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
@@ -11,8 +11,8 @@ import io.coppice.learning.predict.ObjectTracker;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.learning.predict.TrackCrops;
 import io.coppice.learning.predict.TrackedObject;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
+import io.coppice.serving.Ffmpeg.Timed;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -53,7 +53,7 @@ public final class VideoPrediction implements AutoCloseable {
   private static final String WHOLE = "";
 
   private final Optional<CurrentModel> current;
-  private final AnswerCounts counts;
+  private final PredictionMetrics counts;
   private final VideoSource source;
   private final VideoOptions options;
   private final Optional<ObjectEvents> objects;
@@ -66,7 +66,7 @@ public final class VideoPrediction implements AutoCloseable {
   /** What the last frames took. The first ones wait for the compiler. */
   private final double[] nanos = new double[100];
 
-  private AnswerWriter events;
+  private PredictionWriter events;
   private long frames;
   private long taken;
   private long lastMillis;
@@ -83,7 +83,7 @@ public final class VideoPrediction implements AutoCloseable {
       Optional<CurrentModel> current,
       VideoSource source,
       VideoOptions options,
-      AnswerCounts counts,
+      PredictionMetrics counts,
       PrintWriter changes,
       PrintWriter err) {
     this.current = current;
@@ -141,8 +141,8 @@ public final class VideoPrediction implements AutoCloseable {
   public void run(
       Writer rows, boolean isJson, Writer topic, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
-    AnswerWriter writer = writer(rows, isJson);
-    events = new AnswerWriter(topic, true, List.of());
+    PredictionWriter writer = writer(rows, isJson);
+    events = new PredictionWriter(topic, true, List.of());
     long start = System.nanoTime();
     do {
       Optional<String> problem = watch(writer, rows, silence, isStopped);
@@ -161,7 +161,7 @@ public final class VideoPrediction implements AutoCloseable {
 
   /** Opens the source once, and returns what went wrong. */
   private Optional<String> watch(
-      AnswerWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
+      PredictionWriter writer, Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     Optional<ImageInput> input =
         trained().filter(_ -> options.needsOnlyInput()).map(TrainedModel::imageInput);
@@ -208,7 +208,7 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void answer(Frame frame, long millis, AnswerWriter writer) throws IOException {
+  private void answer(Frame frame, long millis, PredictionWriter writer) throws IOException {
     long start = System.nanoTime();
     lastMillis = millis;
     hasSignal = true;
@@ -251,7 +251,7 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private void answerRegion(String name, Frame frame, Box box, AnswerWriter writer)
+  private void answerRegion(String name, Frame frame, Box box, PredictionWriter writer)
       throws IOException {
     Model own = model().orElseThrow();
     Prediction prediction =
@@ -268,7 +268,7 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  private AnswerWriter writer(Writer rows, boolean isJson) throws IOException {
+  private PredictionWriter writer(Writer rows, boolean isJson) throws IOException {
     List<String> titles = new ArrayList<>(List.of("frame", source.isLive() ? "time" : "seconds"));
     liveModel().ifPresent(_ -> titles.add("model"));
     if (objects.isPresent()) {
@@ -279,15 +279,20 @@ public final class VideoPrediction implements AutoCloseable {
       titles.add("region");
     }
     if (objects.isPresent()) {
-      return new AnswerWriter(rows, isJson, titles);
+      return new PredictionWriter(rows, isJson, titles);
     }
     titles.add("smoothed");
-    return new AnswerWriter(rows, isJson, titles, trained().orElseThrow().data());
+    return new PredictionWriter(rows, isJson, titles, trained().orElseThrow().data());
   }
 
   /** For an object, or for a region among objects. */
   private List<Object> row(
-      Integer track, String region, Box box, Object label, Double probability, Prediction doubts) {
+      Integer track,
+      String region,
+      Box box,
+      Object label,
+      Double probability,
+      Prediction warnings) {
     List<Object> cells =
         cells(
             track,
@@ -296,8 +301,8 @@ public final class VideoPrediction implements AutoCloseable {
             box.right(),
             box.bottom(),
             label,
-            AnswerWriter.rounded(probability),
-            AnswerWriter.warning(doubts),
+            PredictionWriter.rounded(probability),
+            PredictionWriter.warning(warnings),
             region);
     return cells.subList(0, cells.size() - (options.regions().isEmpty() ? 1 : 0));
   }

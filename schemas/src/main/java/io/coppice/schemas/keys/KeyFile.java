@@ -1,7 +1,7 @@
 package io.coppice.schemas.keys;
 
-import io.coppice.schemas.Signatures;
 import io.coppice.common.WholeFile;
+import io.coppice.schemas.Signatures;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;

@@ -5,11 +5,11 @@ import io.coppice.aggregator.AggregatorService;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Mask;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateShape;
-import io.coppice.planner.RunDraft;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.log.UpdateRecords;
@@ -93,7 +93,7 @@ public class AggregationBenchmark {
     directory = Files.createTempDirectory("coppice-benchmark-");
     cluster = EmbeddedCluster.start(directory, 0, 0, Sizing.DEFAULT);
     ClusterConfig config = cluster.config();
-    Log log = Log.of(config);
+    EventLog log = EventLog.of(config);
     serdes = log.serdes();
     aggregator = startAggregator(log, cluster.sizing(), directory, threads);
     run = define(log, agents, "model.network=" + network, "rounds=10000", "encoding=float32");
@@ -110,7 +110,8 @@ public class AggregationBenchmark {
     writer.commit();
   }
 
-  static AggregatorService startAggregator(Log log, Sizing sizing, Path directory, int threads) {
+  static AggregatorService startAggregator(
+      EventLog log, Sizing sizing, Path directory, int threads) {
     AggregatorConfig config =
         new AggregatorConfig(
             log.cluster(),
@@ -126,7 +127,8 @@ public class AggregationBenchmark {
   }
 
   /** Defines a dense run whose rounds wait for all agents, and publishes its mask. */
-  static RunDefinition define(Log log, int agents, String... settings) throws InterruptedException {
+  static RunDefinition define(EventLog log, int agents, String... settings)
+      throws InterruptedException {
     RunDraft draft = new RunDraft().set("agents.deadline=1h").set("pruning.policy=none");
     draft.set("agents.expected=" + agents).set("agents.quorum=" + agents);
     List.of(settings).forEach(draft::set);

@@ -1,10 +1,10 @@
 package io.coppice.benchmarks;
 
 import io.coppice.learning.aggregation.IntegerSum;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.UpdateShape;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateShape;
 import io.coppice.run.log.UpdateRecords;
 import io.coppice.run.privacy.Blinder;
 import io.coppice.run.privacy.RunKeys;

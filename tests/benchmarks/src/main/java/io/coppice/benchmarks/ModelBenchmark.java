@@ -86,7 +86,7 @@ public class ModelBenchmark {
 
     inference = Network.forInference(architecture.stack(), 1, KernelPolicy.USUAL);
     inference.load(model, mask);
-    sample = new float[samples.imageSize()];
+    sample = new float[samples.sampleSize()];
     samples.copySample(0, sample, 0);
     logits = new float[architecture.classes()];
 

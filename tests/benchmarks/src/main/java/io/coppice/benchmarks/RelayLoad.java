@@ -5,7 +5,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayProgram;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.privacy.Voucher;
@@ -47,12 +47,12 @@ public final class RelayLoad {
   private static final int AT_A_TIME = 8;
 
   /** More of Kafka's clients do not fit into one process. */
-  private static final int MOST_DIRECT = 400;
+  private static final int MAX_DIRECT = 400;
 
   private final Path directory;
   private final Load size;
   private final int agents;
-  private final Log log;
+  private final EventLog log;
   private final KeyPair key;
   private final List<Process> measured = new ArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
@@ -64,7 +64,7 @@ public final class RelayLoad {
     this.size = size;
     this.directory = directory;
     this.agents = size.agents();
-    this.log = Log.of(cluster);
+    this.log = EventLog.of(cluster);
     this.key = KeyFile.create(directory.resolve("key.pem"));
   }
 
@@ -87,7 +87,7 @@ public final class RelayLoad {
             arguments.length < 3
                 ? new Load(agents, 50, 40)
                 : new Load(agents, Integer.parseInt(arguments[1]), Integer.parseInt(arguments[2]));
-        if (agents <= MOST_DIRECT) {
+        if (agents <= MAX_DIRECT) {
           measure(size, false);
         }
         measure(size, true);
@@ -244,7 +244,7 @@ public final class RelayLoad {
   private void takePart(RunDefinition run, String id, ClusterConfig way, Semaphore joining) {
     float[] delta = run.initialParameters();
     Basis basis = AggregationBenchmark.basis(run);
-    LogSerdes serdes = Log.of(way).serdes();
+    LogSerdes serdes = EventLog.of(way).serdes();
     try (LogReader reader = new LogReader(way);
         TransactionalWriter writer = new TransactionalWriter(way, id, run.id())) {
       reader.followFromStart(Topic.ROUNDS);

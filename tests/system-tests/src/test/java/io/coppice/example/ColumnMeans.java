@@ -37,7 +37,7 @@ public final class ColumnMeans extends SumAlgorithm {
 
   @Override
   public long[] sum(RunDefinition run, Dataset data, List<long[]> earlier) {
-    float[] row = new float[data.imageSize()];
+    float[] row = new float[data.sampleSize()];
     long[] sum = new long[row.length + 1];
     for (int sample = 0; sample < data.size(); sample++) {
       data.copySample(sample, row, 0);

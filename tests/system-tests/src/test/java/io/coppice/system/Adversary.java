@@ -1,7 +1,7 @@
 package io.coppice.system;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogPosition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
@@ -58,7 +58,7 @@ final class Adversary implements AutoCloseable {
   /** A list and not a map, because two mutants may be equal. */
   private record Sent(Mutant mutant, Future<RecordMetadata> acknowledged) {}
 
-  private final Log kafka;
+  private final EventLog kafka;
   private final RunDefinition run;
   private final RunLog log;
   private final KafkaProducer<byte[], byte[]> producer;
@@ -71,7 +71,7 @@ final class Adversary implements AutoCloseable {
    * @param log the genuine records of the run; from now on it leaves out those of the adversary
    * @param keys keys of the run's agents, to sign in their names
    */
-  Adversary(Log kafka, RunLog log, Map<String, KeyPair> keys, long seed) {
+  Adversary(EventLog kafka, RunLog log, Map<String, KeyPair> keys, long seed) {
     this.kafka = kafka;
     this.run = log.run();
     this.log = log;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;
@@ -59,7 +59,7 @@ class CompareProcessTest {
 
   private static void everyRunHolds(Path directory, int runs) {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
-      Log kafka = Log.of(cluster.config());
+      EventLog kafka = EventLog.of(cluster.config());
       List<RunDefinition> found = kafka.runs();
       assertThat(found).hasSize(runs);
       for (RunDefinition run : found) {

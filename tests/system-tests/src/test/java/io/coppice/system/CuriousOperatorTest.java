@@ -3,7 +3,7 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
 import io.coppice.service.ClusterOptions;
 import io.coppice.system.Machine.Command;
@@ -89,7 +89,7 @@ class CuriousOperatorTest extends CoalitionStory {
     define("lab", asWords("mean area", 4));
     answerAll("lab", "yes");
     awaitEnd("lab");
-    Log log =
+    EventLog log =
         CommandLine.populateCommand(
                 new ClusterOptions(),
                 "--command-config=" + operator.file("coalition/cluster.properties"))

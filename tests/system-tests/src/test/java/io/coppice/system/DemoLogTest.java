@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.common.Figures;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.export.OnnxFile;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.TransactionalWriter;
-import io.coppice.common.Figures;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;
@@ -192,7 +192,7 @@ class DemoLogTest {
   }
 
   private void verifiesAllRunsIfNoneIsNamed() throws Exception {
-    Log kafka = Log.of(log);
+    EventLog kafka = EventLog.of(log);
     kafka.define(Definitions.run("second").build());
     while (kafka.find(Optional.of("second")).isEmpty()) {
       Thread.sleep(10); // The broker ends a transaction after its answer.

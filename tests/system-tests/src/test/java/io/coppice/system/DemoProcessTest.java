@@ -9,7 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
@@ -205,7 +205,7 @@ class DemoProcessTest {
 
   private static void theLogHolds(Path directory) {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
-      Log kafka = Log.of(cluster.config());
+      EventLog kafka = EventLog.of(cluster.config());
       assertThat(kafka.runs()).hasSize(1);
       RunDefinition run = kafka.find(Optional.empty()).orElseThrow();
       try (RunLog log = new RunLog(kafka, run, "read_committed")) {

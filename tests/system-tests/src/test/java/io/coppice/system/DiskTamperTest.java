@@ -11,8 +11,8 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Split;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
@@ -93,7 +93,7 @@ class DiskTamperTest {
   /** The result of an audit of the edited log. */
   private Verification verify() throws InterruptedException {
     try (EmbeddedCluster cluster = EmbeddedCluster.start(log, 0)) {
-      try (KafkaEvidence evidence = new KafkaEvidence(Log.of(cluster.config()))) {
+      try (KafkaEvidence evidence = new KafkaEvidence(EventLog.of(cluster.config()))) {
         RunDefinition run = evidence.find(Optional.empty()).orElseThrow();
         return new RunVerifier(evidence, run, RunVerifier.Options.all(), verdict -> {}).verify();
       }

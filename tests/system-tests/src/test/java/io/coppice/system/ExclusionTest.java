@@ -67,7 +67,8 @@ class ExclusionTest {
         .contains("but it was the turn of [agent-0, agent-2]");
 
     List<Place> places =
-        new BenefitReplay(evidence, run, run.fit(cluster.share("agent-2"))).ranking(1, round -> {});
+        new BenefitReplay(evidence, run, run.preprocess(cluster.share("agent-2")))
+            .ranking(1, round -> {});
     assertThat(places)
         .extracting(Place::agent)
         .containsExactlyInAnyOrder("agent-0", "agent-1", "agent-2");

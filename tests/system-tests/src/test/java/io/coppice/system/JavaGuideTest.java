@@ -46,7 +46,9 @@ class JavaGuideTest extends CoalitionStory {
                 "JAVA_TOOL_OPTIONS",
                 "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"));
     try (Guide guide = new Guide("docs/java.md")) {
-      guide.skip("./mvnw install -DskipTests -pl federation/partner -am", "it changes the user's repository");
+      guide.skip(
+          "./mvnw install -DskipTests -pl federation/partner -am",
+          "it changes the user's repository");
       build(clinic, guide.next("../../mvnw", "'" + Repository.file("mvnw") + "'"));
 
       startHost();

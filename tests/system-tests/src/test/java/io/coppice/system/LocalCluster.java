@@ -19,7 +19,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;
 import io.micrometer.core.instrument.Counter;
@@ -47,7 +47,7 @@ final class LocalCluster extends TestCluster {
 
   private static final Duration COMMIT_INTERVAL = Duration.ofMillis(200);
 
-  private final Log kafka;
+  private final EventLog kafka;
   private final SharedDevice device = SharedDevice.forThisMachine();
   private final DeviceLink link = DeviceLink.LOCAL;
   private final PrometheusMeterRegistry meters =
@@ -87,13 +87,13 @@ final class LocalCluster extends TestCluster {
     this.train = train;
     this.test = test;
     this.streams = streams;
-    this.kafka = Log.of(embedded.config());
+    this.kafka = EventLog.of(embedded.config());
     startAggregator();
     startPruning();
   }
 
   @Override
-  Log kafka() {
+  EventLog kafka() {
     return kafka;
   }
 

@@ -12,7 +12,7 @@ import io.coppice.learning.data.source.Split;
 import io.coppice.partner.PartnerNode;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
-import io.coppice.relay.RelayServer.Door;
+import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.relay.Invitation;
 import io.coppice.schemas.Digests;
@@ -62,8 +62,9 @@ class ManyPartnersTest {
       coalition =
           Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
     }
-    Door door = Door.open(coalition, coalition.address().getPort()).narrowed();
-    relay = new RelayServer(cluster.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort()).narrowed();
+    relay =
+        new RelayServer(cluster.kafka(), coalition.partners(), endpoint, new SimpleMeterRegistry());
   }
 
   @AfterEach

@@ -15,10 +15,10 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.planner.RunDraft;
 import io.coppice.run.model.RunModels;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
@@ -66,7 +66,10 @@ class OwnDataTest {
       RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
       Dataset all = table("all", "income,id,age,label", "rich", "young", "old");
       try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
-        assertThat(evaluator.evaluate(model.parameters(), model.mask(), run.fit(all)).accuracy())
+        assertThat(
+                evaluator
+                    .evaluate(model.parameters(), model.mask(), run.preprocess(all))
+                    .accuracy())
             .isGreaterThan(0.95);
       }
     }

@@ -11,8 +11,8 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.RunModels;
@@ -51,7 +51,7 @@ class PlantedModelsTest extends CoalitionStory {
   /** The initial weights of handmade runs, by id. */
   private final Map<String, float[]> weights = new HashMap<>();
 
-  private Log log;
+  private EventLog log;
   private Machine north;
 
   /** Has no keeper in runs with noise. */

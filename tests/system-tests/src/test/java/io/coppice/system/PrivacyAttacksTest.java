@@ -216,7 +216,7 @@ class PrivacyAttacksTest {
   @Test
   void sumsOfFewSamplesRevealImages() {
     assertThat(imagesInSum(1)).isEqualTo(ALL.length);
-    assertThat(imagesInSum(DisclosureLimits.LEAST_SAMPLES))
+    assertThat(imagesInSum(DisclosureLimits.MIN_SAMPLES))
         .as("of 200 images")
         .isLessThanOrEqualTo(1);
   }
@@ -233,7 +233,7 @@ class PrivacyAttacksTest {
    */
   @Test
   void craftedNetworkRevealsImagesInTheSum() {
-    int samples = DisclosureLimits.LEAST_SAMPLES;
+    int samples = DisclosureLimits.MIN_SAMPLES;
     List<ParameterTensor> tensors = open.run().layout().tensors();
     ParameterTensor weight = tensors.get(0);
     ParameterTensor bias = tensors.get(1);
@@ -274,7 +274,7 @@ class PrivacyAttacksTest {
     double[] added = new double[bias.size()];
     for (int round = 0; round < 10; round++) {
       boolean asked = round % 2 == 0;
-      float[] sum = sumOfStep(model, DisclosureLimits.LEAST_SAMPLES, Arrays.copyOf(ALL, 3));
+      float[] sum = sumOfStep(model, DisclosureLimits.MIN_SAMPLES, Arrays.copyOf(ALL, 3));
       if (asked) {
         add(sum, step(model, zerosAndOnes, zerosAndOnes.size()));
       }

@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -58,7 +58,7 @@ final class ProcessCluster extends TestCluster {
   private final List<JavaProcess> guests = new ArrayList<>();
   private final List<JavaProcess> all = new ArrayList<>();
   private final Set<String> unfinished = new TreeSet<>();
-  private final Log kafka;
+  private final EventLog kafka;
 
   /**
    * Starts three brokers, two aggregators, two pruning services, and two agents that take part in
@@ -71,7 +71,7 @@ final class ProcessCluster extends TestCluster {
     this.brokers = new Brokers(directory, 3, List.of(VICTIM, PRUNING, KEEPER));
     all.addAll(brokers.processes());
     try {
-      this.kafka = Log.of(brokers.start());
+      this.kafka = EventLog.of(brokers.start());
       for (int i = 1; i <= 2; i++) {
         aggregators.add(start(aggregator(i)));
         pruning.add(start(pruning(i)));
@@ -224,7 +224,7 @@ final class ProcessCluster extends TestCluster {
   }
 
   @Override
-  Log kafka() {
+  EventLog kafka() {
     return kafka;
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.WholeFile;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
 import io.coppice.learning.encoding.Encoding;
@@ -12,7 +13,7 @@ import io.coppice.partner.PartnerNode;
 import io.coppice.partner.trainer.Nd4jTrainer;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
-import io.coppice.relay.RelayServer.Door;
+import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
@@ -29,7 +30,6 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
-import io.coppice.common.WholeFile;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Repository;
 import io.coppice.testing.Tools;
@@ -94,8 +94,9 @@ class PythonPartnersTest {
       coalition =
           Coalition.in(directory.resolve("coalition"), "localhost:" + socket.getLocalPort());
     }
-    Door door = Door.open(coalition, coalition.address().getPort());
-    relay = new RelayServer(cluster.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort());
+    relay =
+        new RelayServer(cluster.kafka(), coalition.partners(), endpoint, new SimpleMeterRegistry());
     proxy = new TestProxy(coalition.address().getPort(), "clinic:pass w\u00f6rd");
   }
 

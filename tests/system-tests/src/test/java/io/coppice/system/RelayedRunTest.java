@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
-import io.coppice.relay.RelayServer.Door;
+import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.Invitation;
 import io.coppice.run.relay.Membership;
@@ -60,8 +60,9 @@ class RelayedRunTest {
   void open(LocalCluster shared) throws Exception {
     cluster = shared;
     coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + freePort());
-    Door door = Door.open(coalition, coalition.address().getPort());
-    relay = new RelayServer(cluster.kafka(), coalition.partners(), door, new SimpleMeterRegistry());
+    Endpoint endpoint = Endpoint.open(coalition, coalition.address().getPort());
+    relay =
+        new RelayServer(cluster.kafka(), coalition.partners(), endpoint, new SimpleMeterRegistry());
     proxy = new TestProxy(coalition.address().getPort(), PASSWORD);
   }
 
@@ -79,7 +80,7 @@ class RelayedRunTest {
   }
 
   /** A partner's way to the log. */
-  private Log join(String partner) throws IOException {
+  private EventLog join(String partner) throws IOException {
     Invitation invitation = coalition.invite(partner);
     Path keyFile = directory.resolve(partner + ".pem");
     KeyPair key = KeyFile.create(keyFile);
@@ -91,14 +92,14 @@ class RelayedRunTest {
             invitation.certificate(),
             Optional.of("http://" + PASSWORD + "@localhost:" + proxy.port()));
     invitation.redeem(member, Voucher.agentOf(partner, key));
-    return Log.of(member.cluster());
+    return EventLog.of(member.cluster());
   }
 
   /** Agents and keepers have no other way from now on. */
   private void useRelay() throws IOException {
-    Map<String, Log> ways = new HashMap<>();
+    Map<String, EventLog> ways = new HashMap<>();
     for (int p = 0; p < AGENTS.length; p++) {
-      Log way = join(partners.names().get(p));
+      EventLog way = join(partners.names().get(p));
       ways.put(partners.names().get(p), way);
       ways.put(AGENTS[p], way);
     }
@@ -117,7 +118,7 @@ class RelayedRunTest {
 
   @Test
   void slowAgentDropsItsLateUpdateAndIsAskedAgain() throws Exception {
-    Log way = join("agent-1");
+    EventLog way = join("agent-1");
     cluster.setWays(name -> name.equals("agent-1") ? way : cluster.kafka());
     proxy.holdUploadsAfter(100_000);
     RunDefinition run =

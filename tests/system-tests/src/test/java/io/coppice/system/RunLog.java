@@ -1,7 +1,7 @@
 package io.coppice.system;
 
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogPosition;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateShard;
@@ -55,7 +55,7 @@ final class RunLog implements AutoCloseable {
   /**
    * @param isolation {@code read_committed} or {@code read_uncommitted}
    */
-  RunLog(Log kafka, RunDefinition run, String isolation) {
+  RunLog(EventLog kafka, RunDefinition run, String isolation) {
     this.run = run;
     this.serdes = kafka.serdes();
     Map<String, Object> settings = kafka.cluster().kafka();

@@ -12,8 +12,8 @@ import io.coppice.console.CommandRun;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
@@ -69,17 +69,17 @@ abstract class TestCluster implements AutoCloseable {
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
 
   /** How agents and keepers reach the log, by their names. */
-  private Function<String, Log> ways = name -> kafka();
+  private Function<String, EventLog> ways = name -> kafka();
 
   /** The log. */
-  abstract Log kafka();
+  abstract EventLog kafka();
 
   /** From now on, new agents and keepers reach the log in another way. */
-  void setWays(Function<String, Log> others) {
+  void setWays(Function<String, EventLog> others) {
     ways = others;
   }
 
-  Log wayOf(String name) {
+  EventLog wayOf(String name) {
     return ways.apply(name);
   }
 

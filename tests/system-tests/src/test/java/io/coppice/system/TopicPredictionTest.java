@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.coppice.serving.Stays;
-import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.common.HttpPort;
+import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.schemas.TopicCatalogue;
+import io.coppice.serving.Stays;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;

@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.CoppiceVersion;
 import io.coppice.console.CommandRun;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.relay.RelayClient;
 import io.coppice.run.relay.RelayException;
-import io.coppice.common.CoppiceVersion;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import java.io.IOException;

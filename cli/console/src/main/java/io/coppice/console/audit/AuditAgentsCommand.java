@@ -3,18 +3,18 @@ package io.coppice.console.audit;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import io.coppice.audit.explain.BenefitReplay;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
+import io.coppice.common.TextTable;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.training.AgentBenefits.Place;
 import io.coppice.run.RunDefinition;
-import io.coppice.common.Figures;
-import io.coppice.common.PlainText;
-import io.coppice.common.TextTable;
 import io.coppice.run.user.UserError;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -33,7 +33,7 @@ final class AuditAgentsCommand extends Subcommand {
       new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
 
   /** More make the ranking slower, but hardly better. */
-  private static final int MOST_SAMPLES = 500;
+  private static final int MAX_SAMPLES = 500;
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "RUN")
   private String runId;
@@ -80,9 +80,10 @@ final class AuditAgentsCommand extends Subcommand {
 
   private Dataset test(RunDefinition run) {
     Path path = data != null ? data : CoppiceHome.resolve("data", "mnist");
-    Dataset fitted = UserError.reading("--data", () -> run.fit(Datasets.open(path, Split.TEST)));
+    Dataset fitted =
+        UserError.reading("--data", () -> run.preprocess(Datasets.open(path, Split.TEST)));
     int[] order = new SplitMix64(0).permutation(fitted.size());
-    return fitted.subset(Arrays.copyOf(order, Math.min(order.length, MOST_SAMPLES)));
+    return fitted.subset(Arrays.copyOf(order, Math.min(order.length, MAX_SAMPLES)));
   }
 
   private void print(RunDefinition run, List<Place> ranking) {

@@ -22,7 +22,7 @@ import java.util.List;
 /** An explanation for people: labelled lines and tables. */
 public record ExplanationText(PrintWriter out) {
 
-  private static final int NAMED_AT_MOST = 12;
+  private static final int MAX_NAMED = 12;
 
   public void print(Explanation explanation) {
     String round = explanation.round() < 0 ? "Initial pruning" : "Round " + explanation.round();
@@ -180,7 +180,7 @@ public record ExplanationText(PrintWriter out) {
   }
 
   private static String names(List<String> agents) {
-    return agents.isEmpty() ? "none" : agents.size() + ": " + Figures.list(agents, NAMED_AT_MOST);
+    return agents.isEmpty() ? "none" : agents.size() + ": " + Figures.list(agents, MAX_NAMED);
   }
 
   private static String number(Double number) {

@@ -1,5 +1,6 @@
 package io.coppice.console.benchmark;
 
+import io.coppice.common.Figures;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.KernelPolicy;
@@ -8,7 +9,6 @@ import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.kernels.Kernels;
 import io.coppice.learning.training.Predictor;
-import io.coppice.common.Figures;
 import io.coppice.run.user.ReportFile;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
@@ -26,7 +26,7 @@ import java.util.Optional;
 public record Benchmark(TrainedModel model, Dataset data, PrintWriter err) {
 
   /** The maximum size of a batch's activations. */
-  private static final long MOST_ACTIVATION_BYTES = 1L << 30;
+  private static final long MAX_ACTIVATION_BYTES = 1L << 30;
 
   /**
    * @throws UserError if the images do not fit the model's network
@@ -70,10 +70,10 @@ public record Benchmark(TrainedModel model, Dataset data, PrintWriter err) {
     }
     long bytes =
         Math.multiplyExact(Float.BYTES * model.architecture().stack().activations(), (long) batch);
-    if (batch > 1 && bytes > MOST_ACTIVATION_BYTES) {
+    if (batch > 1 && bytes > MAX_ACTIVATION_BYTES) {
       throw UserError.badInput(
           "--batch %d needs %s for activations; the maximum is %s.",
-          batch, Figures.bytes(bytes), Figures.bytes(MOST_ACTIVATION_BYTES));
+          batch, Figures.bytes(bytes), Figures.bytes(MAX_ACTIVATION_BYTES));
     }
   }
 

@@ -5,11 +5,11 @@ import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 import static io.coppice.common.Figures.digits;
 
+import io.coppice.common.TextTable;
 import io.coppice.console.common.LoggedModel;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.Network.LayerChoice;
-import io.coppice.common.TextTable;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;
@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
 record BenchmarkTable(PrintWriter out, Subject subject) {
 
   /** With more layers, only their number is printed. */
-  private static final int MOST_NAMES = 8;
+  private static final int MAX_NAMES = 8;
 
   void print(List<Comparison> comparisons) {
     printSubject();
@@ -86,7 +86,7 @@ record BenchmarkTable(PrintWriter out, Subject subject) {
     if (names.isEmpty()) {
       return "no layer";
     }
-    return names.size() <= MOST_NAMES ? String.join(", ", names) : names.size() + " layers";
+    return names.size() <= MAX_NAMES ? String.join(", ", names) : names.size() + " layers";
   }
 
   private static void row(

@@ -52,7 +52,7 @@ final class Side {
    */
   OptionalDouble error() {
     double deviation = data.target().orElseThrow().deviation();
-    return mean(i -> deviation * Math.abs(predicted[i] - (double) data.wanted(i)));
+    return mean(i -> deviation * Math.abs(predicted[i] - (double) data.targetValue(i)));
   }
 
   private OptionalDouble mean(IntToDoubleFunction figure) {

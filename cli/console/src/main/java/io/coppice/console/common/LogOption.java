@@ -2,7 +2,7 @@ package io.coppice.console.common;
 
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
 public final class LogOption {
 
   /** An open log. */
-  public record OpenLog(Log log, AutoCloseable owned) implements AutoCloseable {
+  public record OpenLog(EventLog log, AutoCloseable owned) implements AutoCloseable {
 
     @Override
     public void close() throws Exception {
@@ -68,6 +68,6 @@ public final class LogOption {
       throw UserError.badInput("--dir " + dir + " has no log of a demo or a comparison.");
     }
     EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
-    return new OpenLog(Log.of(embedded.config()), embedded);
+    return new OpenLog(EventLog.of(embedded.config()), embedded);
   }
 }

@@ -4,6 +4,9 @@ import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.common.PlainText;
+import io.coppice.common.Shell;
+import io.coppice.common.TextTable;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -16,14 +19,11 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.table.LabelLeaks;
 import io.coppice.learning.data.table.SchemaSkew;
 import io.coppice.learning.onnx.MobileNet;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.RunDraft;
 import io.coppice.planner.TrainingDefaults;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.common.PlainText;
-import io.coppice.common.Shell;
-import io.coppice.common.TextTable;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -92,7 +92,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
    * @param file the run's definition
    */
   public void printFit(Dataset data, RunDefinition run, Path file) {
-    Dataset fitted = run.fit(data);
+    Dataset fitted = run.preprocess(data);
     out.printf("%s fits %s.%n", path, file);
     printSummary(fitted, run.dataSpec(), Optional.empty());
     if (isVerbose) {
@@ -169,10 +169,10 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
   private static Stream<String> ifFew(long people, Dataset data) {
     Notes notes = new Notes();
     notes.warnIf(
-        people < DisclosureLimits.LEAST_SAMPLES,
+        people < DisclosureLimits.MIN_SAMPLES,
         "There are %d different people or samples, but a private run needs %d from each partner.%s",
         people,
-        DisclosureLimits.LEAST_SAMPLES,
+        DisclosureLimits.MIN_SAMPLES,
         data.aboutPeople());
     return notes.list().stream();
   }
@@ -245,7 +245,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
   }
 
   private void printChannels(Dataset data, DataSpec spec) {
-    float[] first = new float[data.imageSize()];
+    float[] first = new float[data.sampleSize()];
     data.copySample(0, first, 0);
     out.println();
     TextTable table = new TextTable(1, "feature", "mean", "deviation", "first sample");

@@ -12,7 +12,7 @@ final class TextImage {
   private TextImage() {}
 
   static void print(Dataset data, int image, PrintWriter out) {
-    float[] pixels = new float[data.imageSize()];
+    float[] pixels = new float[data.sampleSize()];
     data.copySample(image, pixels, 0);
     int plane = data.height() * data.width();
     double step = Math.max(1, (double) data.width() / COLUMNS);

@@ -50,7 +50,8 @@ final class ModelBenchmarkCommand extends Subcommand {
 
     Dataset found = readData();
     TrainedModel model = chosen.read().model();
-    new Benchmark(model, fit(found, model), err).run(batches, Optional.ofNullable(report), out);
+    new Benchmark(model, preprocess(found, model), err)
+        .run(batches, Optional.ofNullable(report), out);
   }
 
   private Dataset readData() {
@@ -66,7 +67,7 @@ final class ModelBenchmarkCommand extends Subcommand {
     return all.subset(IntStream.range(0, images).toArray());
   }
 
-  private Dataset fit(Dataset found, TrainedModel model) {
+  private Dataset preprocess(Dataset found, TrainedModel model) {
     return UserError.reading(
         "--data", () -> found.fitToPredict(model.data(), model.architecture().stack().input()));
   }

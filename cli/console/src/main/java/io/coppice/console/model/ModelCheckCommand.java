@@ -1,5 +1,7 @@
 package io.coppice.console.model;
 
+import io.coppice.common.Figures;
+import io.coppice.common.TextTable;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.model.Mask;
@@ -14,8 +16,6 @@ import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.ReferenceCheck;
 import io.coppice.learning.training.StepTime;
-import io.coppice.common.Figures;
-import io.coppice.common.TextTable;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
 import java.nio.file.Files;

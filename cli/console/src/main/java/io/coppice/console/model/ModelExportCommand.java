@@ -1,5 +1,8 @@
 package io.coppice.console.model;
 
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
+import io.coppice.common.WholeFile;
 import io.coppice.console.common.CoppiceHome;
 import io.coppice.console.common.LoggedModel;
 import io.coppice.console.common.Subcommand;
@@ -14,12 +17,9 @@ import io.coppice.learning.export.OnnxFile.Variant;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.Shape;
-import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,7 +108,7 @@ final class ModelExportCommand extends Subcommand {
       if (unknown) {
         out.printf(
             "Warning: %s lets the model answer 'unknown'. Its class means and covariance can show which photos the partners have used, so share it only with their consent.%n",
-            KnownPhotos.beside(file));
+            NoveltyDetector.beside(file));
       }
       warnings.forEach(out::println);
     } catch (IllegalArgumentException e) {
@@ -152,7 +152,7 @@ final class ModelExportCommand extends Subcommand {
     }
     Path path = data != null ? data : CoppiceHome.resolve("data", "mnist");
     Dataset read = UserError.reading("--data", () -> Datasets.open(path, Split.TEST));
-    Dataset samples = UserError.reading("--data", () -> read.fit(model.data(), input));
+    Dataset samples = UserError.reading("--data", () -> read.preprocess(model.data(), input));
     samples.notes().forEach(err::println);
     return String.format(
         "On %s of %s: %s%s.",

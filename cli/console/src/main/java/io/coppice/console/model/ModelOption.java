@@ -8,7 +8,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.predict.PhotoChecks;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.user.UserError;
 import java.nio.file.Files;
@@ -76,7 +76,7 @@ final class ModelOption {
     return UserError.reading("--model", () -> ModelCard.readWithKnown(source.model.file));
   }
 
-  private static ModelCard knowing(ModelCard card, Log log, Dataset photos) {
+  private static ModelCard knowing(ModelCard card, EventLog log, Dataset photos) {
     RunDefinition run = log.find(Optional.of(card.model().run())).orElseThrow();
     return RunModels.sum(card.model().round(), log, run)
         .map(sum -> UserError.reading("--data", () -> card.knowing(run, sum, photos, true)))

@@ -1,10 +1,19 @@
 package io.coppice.console.model;
 
+import io.coppice.common.TextTable;
 import io.coppice.console.common.Subcommand;
-import io.coppice.serving.AnswerCounts;
+import io.coppice.learning.data.DataFiles;
+import io.coppice.learning.data.image.Box;
+import io.coppice.learning.data.table.TableOptions;
+import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ModelStore;
+import io.coppice.run.user.UserError;
+import io.coppice.service.HealthServer;
+import io.coppice.service.StopSignal;
 import io.coppice.serving.CurrentModel;
 import io.coppice.serving.OwnTopic;
 import io.coppice.serving.PipePrediction;
+import io.coppice.serving.PredictionMetrics;
 import io.coppice.serving.PredictionReport;
 import io.coppice.serving.RecordPredictor;
 import io.coppice.serving.Regions;
@@ -13,15 +22,6 @@ import io.coppice.serving.TopicWriter;
 import io.coppice.serving.VideoOptions;
 import io.coppice.serving.VideoPrediction;
 import io.coppice.serving.VideoSource;
-import io.coppice.learning.data.DataFiles;
-import io.coppice.learning.data.image.Box;
-import io.coppice.learning.data.table.TableOptions;
-import io.coppice.partner.card.ModelCard;
-import io.coppice.partner.models.ModelStore;
-import io.coppice.common.TextTable;
-import io.coppice.run.user.UserError;
-import io.coppice.service.HealthServer;
-import io.coppice.service.StopSignal;
 import java.io.BufferedInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -83,7 +83,7 @@ public final class PredictCommand extends Subcommand {
   @Option(names = "--http-host", paramLabel = "ADDRESS", defaultValue = "0.0.0.0")
   private String httpHost;
 
-  private final AnswerCounts counts = new AnswerCounts();
+  private final PredictionMetrics counts = new PredictionMetrics();
 
   /** Where the answers go, unless that is standard output or a topic. */
   private Optional<Path> file = Optional.empty();

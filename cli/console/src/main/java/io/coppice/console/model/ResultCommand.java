@@ -6,6 +6,8 @@ import io.coppice.audit.Verification;
 import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.audit.bundle.BundleWriter;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.ProgressLine;
@@ -18,8 +20,6 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.model.RunModels;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PruningSavings;
@@ -157,7 +157,7 @@ public final class ResultCommand extends Subcommand {
   /** Fails before the verification, which takes long. */
   private Dataset readData(RunDefinition run) {
     Dataset own = Datasets.open(data, Split.TEST);
-    run.fit(own);
+    run.preprocess(own);
     return own;
   }
 

@@ -1,11 +1,11 @@
 package io.coppice.console.run;
 
+import io.coppice.common.Figures;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunArchiver;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
-import io.coppice.common.Figures;
+import io.coppice.run.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
 import picocli.CommandLine.ArgGroup;
@@ -32,7 +32,7 @@ final class RunArchiveCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     cluster.checkOperator();
-    Log log = cluster.open();
+    EventLog log = cluster.open();
     RunDefinition run = RunArgument.find(log, runId);
     RunArchiver.Result result;
     try (ProgressLine line = new ProgressLine(err, "export")) {

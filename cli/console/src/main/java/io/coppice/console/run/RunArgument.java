@@ -1,8 +1,8 @@
 package io.coppice.console.run;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
 import io.coppice.common.Figures;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import java.util.List;
@@ -11,7 +11,7 @@ import picocli.CommandLine.Parameters;
 /** The run of a command. */
 final class RunArgument {
 
-  private static final int NAMED_AT_MOST = 8;
+  private static final int MAX_NAMED = 8;
 
   @Parameters(arity = "0..1", paramLabel = "RUN")
   private String runId;
@@ -21,11 +21,11 @@ final class RunArgument {
    *
    * @throws UserError if there is none, or several are unfinished
    */
-  RunDefinition find(Log log) {
+  RunDefinition find(EventLog log) {
     return find(log, runId);
   }
 
-  static RunDefinition find(Log log, String runId) {
+  static RunDefinition find(EventLog log, String runId) {
     List<RunDefinition> runs = log.runs();
     if (runs.isEmpty()) {
       throw UserError.notYet("The log has no run yet: 'coppice run start' defines one.");
@@ -54,6 +54,6 @@ final class RunArgument {
 
   /** The newest runs, newest first. */
   private static String names(List<RunDefinition> runs) {
-    return Figures.list(runs.reversed().stream().map(RunDefinition::id).toList(), NAMED_AT_MOST);
+    return Figures.list(runs.reversed().stream().map(RunDefinition::id).toList(), MAX_NAMED);
   }
 }

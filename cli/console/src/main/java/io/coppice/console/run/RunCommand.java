@@ -1,8 +1,8 @@
 package io.coppice.console.run;
 
+import io.coppice.common.Figures;
 import io.coppice.host.RunControl;
 import io.coppice.planner.SettingsText;
-import io.coppice.common.Figures;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RoundOpened;

@@ -1,7 +1,7 @@
 package io.coppice.console.run;
 
 import io.coppice.host.RunControl;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
@@ -41,7 +41,7 @@ final class RunOrder {
   void give(RunAction action, String agent, BiConsumer<RunView, PrintWriter> tell)
       throws InterruptedException {
     UserError.checkAtLeast("--timeout", timeoutSeconds, 1);
-    Log log = cluster.open();
+    EventLog log = cluster.open();
     try (RunView view = new RunView(log, run.find(log))) {
       new RunControl(log, view.readHistory(), Duration.ofSeconds(timeoutSeconds))
           .issue(action, agent, reason);

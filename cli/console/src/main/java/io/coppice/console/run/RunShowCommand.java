@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import io.coppice.common.TextTable;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
@@ -7,10 +8,9 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.Digests;
-import io.coppice.common.TextTable;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.TrainingRun;

@@ -1,13 +1,13 @@
 package io.coppice.console.run;
 
+import io.coppice.common.Shell;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.RunStarter;
+import io.coppice.planner.RunDraft;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
-import io.coppice.planner.RunDraft;
-import io.coppice.run.log.Log;
-import io.coppice.common.Shell;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.service.ClusterOptions;
@@ -73,11 +73,11 @@ final class RunStartCommand extends Subcommand {
         new RunStarter(cluster, topics.sizing(), Coalition.find(directory), options, out, details())
             .start(draft);
     if (run.isPresent()) {
-      show(Log.of(cluster.config()), run.get());
+      show(EventLog.of(cluster.config()), run.get());
     }
   }
 
-  private void show(Log log, RunDefinition run) throws InterruptedException {
+  private void show(EventLog log, RunDefinition run) throws InterruptedException {
     try (StopSignal stop = new StopSignal()) {
       if (RunView.of(log, run).finished().isPresent()) {
         out.printf(

@@ -1,10 +1,10 @@
 package io.coppice.console.run;
 
+import io.coppice.common.Shell;
 import io.coppice.console.common.Subcommand;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
-import io.coppice.common.Shell;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
@@ -28,7 +28,7 @@ final class RunWatchCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     try (StopSignal stop = new StopSignal()) {
-      Log log = stop.untilThere(err, cluster::open);
+      EventLog log = stop.untilThere(err, cluster::open);
       RunDefinition found = stop.untilThere(err, () -> run.find(log));
       watch(log, found, stop, cluster.given(), out);
     }
@@ -39,7 +39,8 @@ final class RunWatchCommand extends Subcommand {
    *
    * @param options of the cluster, to print the command that watches again
    */
-  static void watch(Log log, RunDefinition run, StopSignal stop, String options, PrintWriter out) {
+  static void watch(
+      EventLog log, RunDefinition run, StopSignal stop, String options, PrintWriter out) {
     try (RunView view = new RunView(log, run)) {
       RunDisplay.watch(view, stop::isGiven, out);
       if (view.finished().isPresent()) {

@@ -1,22 +1,22 @@
 package io.coppice.console.run;
 
-import io.coppice.schemas.LogKeys;
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.StatisticsRun;
 import io.coppice.learning.statistics.TableStatistics;
+import io.coppice.planner.RunDraft;
 import io.coppice.relay.Coalition;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
-import io.coppice.planner.RunDraft;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
-import io.coppice.common.Figures;
-import io.coppice.common.PlainText;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,7 +87,7 @@ public final class StatisticsCommand extends Subcommand {
         .setRunId(id);
   }
 
-  private RunDefinition earlier(Log log) {
+  private RunDefinition earlier(EventLog log) {
     List<RunDefinition> meant =
         log.runs().reversed().stream()
             .filter(Statistics::isOf)

@@ -3,9 +3,9 @@ package io.coppice.console.run;
 import static io.coppice.common.Figures.clock;
 import static io.coppice.common.Figures.decimals;
 
-import io.coppice.planner.SettingsText;
 import io.coppice.common.Figures;
 import io.coppice.common.TextTable;
+import io.coppice.planner.SettingsText;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
@@ -23,7 +23,7 @@ import java.util.Optional;
 /** The state of runs in a terminal: a table of all, or one run on a screen. */
 public record StatusText(PrintWriter out) {
 
-  private static final int NAMED_AT_MOST = 12;
+  private static final int MAX_NAMED = 12;
 
   /** Prints a table. The runs' logs must be read. */
   public void print(List<RunView> runs) {
@@ -100,7 +100,7 @@ public record StatusText(PrintWriter out) {
 
   private void names(String label, Collection<String> names) {
     if (!names.isEmpty()) {
-      line(label, names.size() + ": " + Figures.list(names, NAMED_AT_MOST));
+      line(label, names.size() + ": " + Figures.list(names, MAX_NAMED));
     }
   }
 

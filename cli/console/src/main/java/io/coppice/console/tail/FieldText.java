@@ -3,12 +3,12 @@ package io.coppice.console.tail;
 import static io.coppice.common.Figures.bytes;
 import static io.coppice.common.Figures.count;
 
-import io.coppice.planner.SettingsText;
-import io.coppice.run.ledger.ShardValues;
-import io.coppice.schemas.Digests;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
+import io.coppice.planner.SettingsText;
+import io.coppice.run.ledger.ShardValues;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateShard;
 import java.nio.ByteBuffer;

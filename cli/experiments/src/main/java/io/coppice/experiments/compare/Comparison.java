@@ -1,17 +1,17 @@
 package io.coppice.experiments.compare;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Shell;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.AgentData;
 import io.coppice.run.RunDefinition;
-import io.coppice.planner.RunDraft;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
@@ -190,7 +190,7 @@ public final class Comparison {
   }
 
   private void train(String policy, Federation federation) throws InterruptedException {
-    Log log = federation.log();
+    EventLog log = federation.log();
     TrainingRun.Builder run =
         complete(policy, needsSource(policy) ? source(log) : UNKNOWN, Optional.of(options.out));
     RunDefinition defined =
@@ -232,7 +232,7 @@ public final class Comparison {
   }
 
   /** The result of the finished run that others take over from. */
-  private static Inheritance.Source source(Log log) {
+  private static Inheritance.Source source(EventLog log) {
     RunDefinition run = log.find(Optional.of(runId(SOURCE))).orElseThrow();
     MaskPublished mask = log.masks(run).lastEntry().getValue();
     Long initialSeed = run.definition().getInitialSeed();

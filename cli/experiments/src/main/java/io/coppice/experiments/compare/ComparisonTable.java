@@ -4,8 +4,8 @@ import static io.coppice.common.Figures.bytes;
 import static io.coppice.common.Figures.decimals;
 import static io.coppice.common.Figures.duration;
 
-import io.coppice.run.RunDefinition;
 import io.coppice.common.Figures;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;

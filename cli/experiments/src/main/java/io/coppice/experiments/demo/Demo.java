@@ -4,6 +4,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Failures;
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
@@ -15,27 +19,23 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.planner.RunDraft;
 import io.coppice.planner.SettingsText;
 import io.coppice.planner.TrainingDefaults;
+import io.coppice.run.AgentData;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.algorithm.statistics.Statistics;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.common.Figures;
 import io.coppice.run.user.ReportFile;
-import io.coppice.common.Shell;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
-import io.coppice.common.Failures;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
 import java.io.IOException;
@@ -135,7 +135,7 @@ public record Demo(
 
   private Outcome train(LocalData data, List<AgentData> shares, Federation federation)
       throws InterruptedException {
-    Log log = federation.log();
+    EventLog log = federation.log();
     Optional<RunDefinition> existing =
         log.find(Optional.empty()).filter(found -> !found.countsRawValues());
     String id =
@@ -210,7 +210,9 @@ public record Demo(
           PrivacyGuarantee.WITHOUT_NOISE,
           run.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
       int unused =
-          shares.stream().mapToInt(own -> own.train().size() - own.fit(run).train().size()).sum();
+          shares.stream()
+              .mapToInt(own -> own.train().size() - own.preprocess(run).train().size())
+              .sum();
       if (unused > 0) {
         say(
             "Warning: The agents leave out %s, because a private run hides classes and values that"
@@ -255,7 +257,7 @@ public record Demo(
       List<AgentData> shares,
       Federation federation)
       throws InterruptedException {
-    Log log = federation.log();
+    EventLog log = federation.log();
     String id =
         log.find(Optional.empty()).map(RunDefinition::id).orElse(Statistics.idBefore(training));
     TrainingRun.Builder wanted = Federation.withPartners(draft, Optional.of(directory)).complete();
@@ -268,7 +270,7 @@ public record Demo(
   }
 
   /** A log without them has a run with other settings, which defining it will say. */
-  private void takeHistograms(Log log, LocalData data) throws InterruptedException {
+  private void takeHistograms(EventLog log, LocalData data) throws InterruptedException {
     for (RunDefinition run : log.runs()) {
       if (run.countsRawValues() && run.hasDifferentialPrivacy()) {
         NoisyHistograms.Result found = VerifiedStatistics.histograms(log, run);
@@ -297,7 +299,7 @@ public record Demo(
     return directory.resolve("models").resolve(run).resolve("model.onnx");
   }
 
-  private void keepPhotoModel(Log log, RunView view, TrainedModel model, Dataset test) {
+  private void keepPhotoModel(EventLog log, RunView view, TrainedModel model, Dataset test) {
     ModelCard card = ModelCard.of(model, log, view);
     try {
       card.testOn(test, true);
@@ -315,7 +317,7 @@ public record Demo(
     }
   }
 
-  private void verify(Log log, RunDefinition run) throws InterruptedException {
+  private void verify(EventLog log, RunDefinition run) throws InterruptedException {
     try (KafkaEvidence evidence = new KafkaEvidence(log)) {
       Verification result =
           new RunVerifier(evidence, run, RunVerifier.Options.all(), _ -> {}).verify();

@@ -4,17 +4,17 @@ import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
+import io.coppice.common.TextTable;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.models.Personalisation;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
-import io.coppice.common.Figures;
-import io.coppice.common.PlainText;
-import io.coppice.common.TextTable;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.PrintWriter;
@@ -54,7 +54,8 @@ final class SiteTable {
    *
    * @param directory gets the models that they keep
    */
-  SiteTable(Log log, RunView view, LocalData data, Path directory) throws InterruptedException {
+  SiteTable(EventLog log, RunView view, LocalData data, Path directory)
+      throws InterruptedException {
     this.directory = directory;
     RunDefinition run = view.run();
     TrainedModel common = TrainedModels.of(log, run, RunModels.newest(log, run).orElseThrow());

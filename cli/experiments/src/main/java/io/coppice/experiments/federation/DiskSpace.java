@@ -2,9 +2,9 @@ package io.coppice.experiments.federation;
 
 import static io.coppice.common.Preconditions.unless;
 
+import io.coppice.common.Figures;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
-import io.coppice.common.Figures;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;

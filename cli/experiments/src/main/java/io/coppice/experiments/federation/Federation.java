@@ -7,6 +7,8 @@ import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
+import io.coppice.common.Failures;
+import io.coppice.common.Figures;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.embedded.EmbeddedBroker;
@@ -18,19 +20,17 @@ import io.coppice.keeper.KeeperService;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.WarmUp;
 import io.coppice.page.terminal.RunDisplay;
-import io.coppice.pruning.PruningService.TestData;
-import io.coppice.run.AgentData;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.RunDraft;
 import io.coppice.planner.SettingsText;
-import io.coppice.run.log.Log;
+import io.coppice.pruning.PruningService.TestData;
+import io.coppice.run.AgentData;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
-import io.coppice.common.Failures;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
@@ -62,7 +62,7 @@ public final class Federation implements AutoCloseable {
   private final Path directory;
 
   private final HostServices services;
-  private final Log log;
+  private final EventLog log;
   private final SharedDevice device;
 
   private final List<KeeperService> keepers = new ArrayList<>();
@@ -105,7 +105,7 @@ public final class Federation implements AutoCloseable {
     EmbeddedBroker.checkPort(port);
   }
 
-  public Log log() {
+  public EventLog log() {
     return log;
   }
 
@@ -173,7 +173,7 @@ public final class Federation implements AutoCloseable {
                   name,
                   key(directory, name).pair(),
                   ConsentPolicy.of(
-                      Terms.TRIAL.with(Terms.Listed.of(known, Settings.LEAST_PARTNERS, List.of()))),
+                      Terms.TRIAL.with(Terms.Listed.of(known, Settings.MIN_PARTNERS, List.of()))),
                   true),
               created(directory.resolve("keepers").resolve(name)),
               new SimpleMeterRegistry());

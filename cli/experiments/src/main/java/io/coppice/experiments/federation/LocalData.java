@@ -1,6 +1,8 @@
 package io.coppice.experiments.federation;
 
 import io.coppice.agent.DeviceLink;
+import io.coppice.common.Failures;
+import io.coppice.common.WholeFile;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.host.HostServices;
 import io.coppice.learning.data.DataFormatException;
@@ -15,18 +17,16 @@ import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.statistics.NoisyHistograms;
 import io.coppice.learning.statistics.StatisticsQuery;
-import io.coppice.run.AgentData;
-import io.coppice.run.Choice;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.NoiseDefaults;
 import io.coppice.planner.RunDraft;
 import io.coppice.planner.TrainingDefaults;
+import io.coppice.run.AgentData;
+import io.coppice.run.Choice;
+import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.run.user.UserError;
-import io.coppice.common.Failures;
 import io.coppice.schemas.TrainingRun;
-import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -117,7 +117,7 @@ public final class LocalData {
   private Dataset operatorRows(RunDraft draft) {
     Dataset site =
         trainBySite().values().stream()
-            .filter(one -> one.size() >= DisclosureLimits.LEAST_SAMPLES)
+            .filter(one -> one.size() >= DisclosureLimits.MIN_SAMPLES)
             .max(Comparator.comparing(Dataset::size))
             .orElse(train);
     List<Integer> rows = IntStream.range(0, site.size()).boxed().collect(Collectors.toList());
@@ -218,7 +218,7 @@ public final class LocalData {
     this.partition = options.partition().orElse(isEven ? "iid" : "dirichlet:0.5");
     Partitioner named = UserError.reading("--partition", () -> Partitioners.parse(partition));
     boolean needsMinimum = draft.isPrivate() && !draft.hasDifferentialPrivacy();
-    int least = DisclosureLimits.LEAST_SAMPLES;
+    int least = DisclosureLimits.MIN_SAMPLES;
     Partitioner enough = needsMinimum ? named.withAtLeast(least) : named;
     this.partitioner =
         needsMinimum && found.grouping().hasCrops()
@@ -271,7 +271,7 @@ public final class LocalData {
   public List<String> notes(TrainingRun run) {
     // A small held-out part differs by chance, which is no reason to doubt its units.
     Stream<String> fitted =
-        isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).fit(test).notes().stream();
+        isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).preprocess(test).notes().stream();
     return Notes.ordered(
         Stream.concat(
             Stream.concat(notes.stream(), sites.notes(run).stream()),
@@ -341,8 +341,8 @@ public final class LocalData {
   public List<AgentData> share(TrainingRun run) {
     RunDefinition definition = RunDefinition.of(run, 0);
     UserError.reading("--model", definition::architecture);
-    UserError.reading("--data", () -> definition.fit(train));
-    UserError.reading("--data", () -> definition.fit(test));
+    UserError.reading("--data", () -> definition.preprocess(train));
+    UserError.reading("--data", () -> definition.preprocess(test));
     if (definition.dataSpec().target().isPresent() && partition.startsWith("dirichlet")) {
       throw UserError.badInput(
           "--partition %s shares classes unevenly, but this run predicts a number; use iid.",
@@ -392,11 +392,11 @@ public final class LocalData {
             .mapToInt(RareValueSuppression::people)
             .min()
             .orElseThrow();
-    if (fewest < DisclosureLimits.LEAST_SAMPLES) {
+    if (fewest < DisclosureLimits.MIN_SAMPLES) {
       throw UserError.badInput(
           "An agent would have %d different people or samples, but a private run needs %d; use"
               + " --no-privacy.%s%s",
-          fewest, DisclosureLimits.LEAST_SAMPLES, sites.adviceIfSmall(), train.aboutPeople());
+          fewest, DisclosureLimits.MIN_SAMPLES, sites.adviceIfSmall(), train.aboutPeople());
     }
   }
 

@@ -1,12 +1,12 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
-import io.coppice.run.Choice;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.Choice;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.common.Figures;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Map;
@@ -20,10 +20,10 @@ import java.util.Optional;
 record Sites(Map<String, int[]> samples) {
 
   /** More values are rather writers or devices, and too many agents for one process. */
-  private static final int MOST_AGENTS = 49;
+  private static final int MAX_AGENTS = 49;
 
   Optional<Choice> agents() {
-    return samples.isEmpty() || samples.size() > MOST_AGENTS
+    return samples.isEmpty() || samples.size() > MAX_AGENTS
         ? Optional.empty()
         : Optional.of(
             new Choice("agents.expected", String.valueOf(samples.size()), "one for each site"));
@@ -31,7 +31,7 @@ record Sites(Map<String, int[]> samples) {
 
   /** With equal weights, two odd rows would count as much as a whole hospital. */
   Optional<Choice> weights(RunDraft draft) {
-    List<String> tiny = below(RareValueSuppression.LEAST_COUNTED);
+    List<String> tiny = below(RareValueSuppression.MIN_COUNTED);
     return tiny.isEmpty() || agents().isEmpty() || draft.isPrivate()
         ? Optional.empty()
         : Optional.of(
@@ -51,7 +51,7 @@ record Sites(Map<String, int[]> samples) {
 
   /** A sentence to append that names the sites too small for a private run; may be empty. */
   String adviceIfSmall() {
-    List<String> small = below(DisclosureLimits.LEAST_SAMPLES);
+    List<String> small = below(DisclosureLimits.MIN_SAMPLES);
     return small.isEmpty() ? "" : " Or join small sites to others: " + DataSpec.listed(small) + ".";
   }
 

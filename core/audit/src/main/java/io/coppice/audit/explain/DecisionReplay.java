@@ -10,8 +10,8 @@ import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.Decision;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.MaskPublished;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ final class DecisionReplay {
   private final Decider decider;
   private Round read;
   private RoundOutcome outcome;
-  private Decision decision;
+  private PruningDecision decision;
 
   /**
    * @throws IllegalStateException if the log lacks records up to the round

@@ -1,10 +1,9 @@
 package io.coppice.run.user;
 
-import io.coppice.common.PlainText;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Failures;
-
+import io.coppice.common.PlainText;
 import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -58,7 +58,7 @@ public record Bounds(float low, float high) {
 
     /** Empty with fewer than five people. */
     Optional<Bounds> find() {
-      if (highest.count < RareValueSuppression.LEAST_PEOPLE) {
+      if (highest.count < RareValueSuppression.MIN_PEOPLE) {
         return Optional.empty();
       }
       float high = highest.values[highest.least];
@@ -69,7 +69,7 @@ public record Bounds(float low, float high) {
   /** The five people with the highest values. */
   private static final class Top {
 
-    private final long[] persons = new long[RareValueSuppression.LEAST_PEOPLE];
+    private final long[] persons = new long[RareValueSuppression.MIN_PEOPLE];
     private final float[] values = new float[persons.length];
     private int count;
 

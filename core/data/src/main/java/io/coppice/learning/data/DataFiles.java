@@ -61,7 +61,7 @@ public final class DataFiles {
     private static final long HARMLESS_BYTES = 500_000_000;
 
     /** Repeated rows. Real tables become up to fifty times as long. */
-    private static final int MOST_TIMES = 100;
+    private static final int MAX_TIMES = 100;
 
     private final Path file;
     private final long most;
@@ -70,7 +70,7 @@ public final class DataFiles {
     Unpacked(Path file, InputStream packed) throws IOException {
       super(packed, 1 << 16);
       this.file = file;
-      this.most = Math.max(HARMLESS_BYTES, MOST_TIMES * Files.size(file));
+      this.most = Math.max(HARMLESS_BYTES, MAX_TIMES * Files.size(file));
     }
 
     @Override
@@ -80,7 +80,7 @@ public final class DataFiles {
       if (read > most) {
         throw new DataFormatException(
             "%s unpacks to more than %d times its size; unpack it yourself if you trust it.",
-            file, MOST_TIMES);
+            file, MAX_TIMES);
       }
       return count;
     }

@@ -31,7 +31,7 @@ import java.util.stream.IntStream;
 /**
  * How all agents of a run prepare their data: the numbers of the classes, the columns of a table in
  * the order of the network's inputs, and their scaling. No agent can derive it from its own data.
- * {@link Dataset#fit} obeys it.
+ * {@link Dataset#preprocess} obeys it.
  *
  * <p>Its JSON is the group {@code data} in a run's file, and the metadata of a model's file.
  *

@@ -30,17 +30,17 @@ import java.util.stream.Stream;
  * <p>Values are in the order channel, row, column. The pixels of an image are in [0, 1], or
  * normalised by channel. A feature of a table is a channel of one value.
  *
- * <p>Files name classes and columns. A run numbers and scales them: {@link #fit}.
+ * <p>Files name classes and columns. A run numbers and scales them: {@link #preprocess}.
  */
 public final class Dataset {
 
-  private static final long MOST_CACHED_BYTES = 8 << 20;
+  private static final long MAX_CACHED_BYTES = 8 << 20;
   private static final long CACHE_ENTRY_BYTES = 64;
 
   private final Shape shape;
   private final Samples samples;
   private final Labels labels;
-  private final People people;
+  private final SampleGroups people;
 
   /** Indices of this view's images. Null for all images. */
   private final int[] view;
@@ -64,7 +64,7 @@ public final class Dataset {
     }
 
     /** Values in an image. */
-    public int imageSize() {
+    public int sampleSize() {
       return channels * height * width;
     }
 
@@ -75,15 +75,20 @@ public final class Dataset {
   }
 
   public Dataset(Shape shape, Samples samples, Labels labels) {
-    this(shape, samples, labels, People.of(samples, labels.ids().length, shape.imageSize()));
+    this(shape, samples, labels, SampleGroups.of(samples, labels.ids().length, shape.sampleSize()));
   }
 
-  public Dataset(Shape shape, Samples samples, Labels labels, People people) {
+  public Dataset(Shape shape, Samples samples, Labels labels, SampleGroups people) {
     this(shape, samples, labels, people, null, List.of());
   }
 
   private Dataset(
-      Shape shape, Samples samples, Labels labels, People people, int[] view, List<String> notes) {
+      Shape shape,
+      Samples samples,
+      Labels labels,
+      SampleGroups people,
+      int[] view,
+      List<String> notes) {
     this.people = people;
     this.shape = shape;
     this.samples = samples;
@@ -101,11 +106,11 @@ public final class Dataset {
    * @throws IllegalArgumentException if the arrays do not match or a label is out of range
    */
   public static Dataset ofBytes(Shape shape, byte[] pixels, int[] labels) {
-    long needed = (long) labels.length * shape.imageSize();
+    long needed = (long) labels.length * shape.sampleSize();
     checkArgument(
         pixels.length == needed, "The images have %d bytes, not %d.", pixels.length, needed);
     Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
-    return new Dataset(shape, new Samples.OfBytes(pixels, shape.imageSize()), numbered);
+    return new Dataset(shape, new Samples.OfBytes(pixels, shape.sampleSize()), numbered);
   }
 
   /**
@@ -117,7 +122,7 @@ public final class Dataset {
    * @throws IllegalArgumentException if the arrays do not match or a label is out of range
    */
   public static Dataset ofFloats(Shape shape, float[][] images, int[] labels) {
-    boolean fit = Arrays.stream(images).allMatch(image -> image.length == shape.imageSize());
+    boolean fit = Arrays.stream(images).allMatch(image -> image.length == shape.sampleSize());
     checkArgument(fit && images.length == labels.length, "Each label needs an image of %s.", shape);
     Labels numbered = Labels.numbered("", labels.clone(), shape.classes());
     return new Dataset(shape, new Samples.OfFloats(images.clone()), numbered);
@@ -141,8 +146,8 @@ public final class Dataset {
   }
 
   /** Values in an image: channels x height x width. */
-  public int imageSize() {
-    return shape.imageSize();
+  public int sampleSize() {
+    return shape.sampleSize();
   }
 
   /** Number of classes; labels are in [0, classes). */
@@ -160,7 +165,7 @@ public final class Dataset {
    * @throws IndexOutOfBoundsException if there is no such image
    */
   public int label(int index) {
-    return (int) wanted(index);
+    return (int) targetValue(index);
   }
 
   /**
@@ -168,8 +173,8 @@ public final class Dataset {
    *
    * @throws IndexOutOfBoundsException if there is no such sample
    */
-  public float wanted(int index) {
-    return labels.wanted(position(index));
+  public float targetValue(int index) {
+    return labels.targetValue(position(index));
   }
 
   /** What people call a sample: the file of an image, else its position from 0. */
@@ -207,7 +212,7 @@ public final class Dataset {
   }
 
   /** Which samples belong together, by {@link #position}. */
-  public People grouping() {
+  public SampleGroups grouping() {
     return people;
   }
 
@@ -323,7 +328,7 @@ public final class Dataset {
   public long[] sources() {
     long[] sources = LongStream.range(0, size()).toArray();
     int[][] records = records();
-    if (records.length >= RareValueSuppression.LEAST_PEOPLE) {
+    if (records.length >= RareValueSuppression.MIN_PEOPLE) {
       for (int[] samples : records) {
         Arrays.stream(samples).forEach(sample -> sources[sample] = samples[0]);
       }
@@ -363,7 +368,7 @@ public final class Dataset {
   }
 
   /**
-   * Writes an image's {@link #imageSize} values in the order channel, row, column.
+   * Writes an image's {@link #sampleSize} values in the order channel, row, column.
    *
    * @param target takes the values from index {@code offset} on
    * @throws IndexOutOfBoundsException if there is no such image, or {@code target} is too short
@@ -377,10 +382,10 @@ public final class Dataset {
    * that takes longer than a pruned network needs to learn from it.
    */
   public Dataset cached() {
-    long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * imageSize());
-    return samples.areImages() || bytes > MOST_CACHED_BYTES
+    long bytes = size() * (CACHE_ENTRY_BYTES + (long) Float.BYTES * sampleSize());
+    return samples.areImages() || bytes > MAX_CACHED_BYTES
         ? this
-        : with(new Samples.Cached(samples, imageSize(), new ConcurrentHashMap<>()), labels);
+        : with(new Samples.Cached(samples, sampleSize(), new ConcurrentHashMap<>()), labels);
   }
 
   /** The same samples, but nobody learns from a column. */
@@ -491,10 +496,10 @@ public final class Dataset {
    * The data as inputs of a run's network. Agents, evaluation, predictions and checks all use this
    * method.
    *
-   * @throws DataFormatException as {@link #fit(DataSpec)}
+   * @throws DataFormatException as {@link #preprocess(DataSpec)}
    */
-  public Dataset fit(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    return shaped(input, spec.imageFit()).fit(spec);
+  public Dataset preprocess(DataSpec spec, io.coppice.learning.nn.Shape input) {
+    return shaped(input, spec.imageFit()).preprocess(spec);
   }
 
   /**
@@ -502,10 +507,10 @@ public final class Dataset {
    * change who the people are. Unknown classes have the usual limit or none, because a refusal at
    * any other limit would tell their share.
    *
-   * @throws DataFormatException as {@link #fit(DataSpec)}, or if the run reads a column that names
-   *     people
+   * @throws DataFormatException as {@link #preprocess(DataSpec)}, or if the run reads a column that
+   *     names people
    */
-  public Dataset fitPrivately(DataSpec spec, io.coppice.learning.nn.Shape input) {
+  public Dataset preprocessPrivately(DataSpec spec, io.coppice.learning.nn.Shape input) {
     Dataset all = fitAll(spec, input);
     if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.USUAL_LEFT_OUT) {
       checkClasses(spec);
@@ -562,7 +567,7 @@ public final class Dataset {
    *
    * @throws DataFormatException if a column is missing, or too many samples are of unknown classes
    */
-  public Dataset fit(DataSpec spec) {
+  public Dataset preprocess(DataSpec spec) {
 
     Dataset all = labelledBy(spec.label(), spec.target());
     return all.labelled()
@@ -590,8 +595,8 @@ public final class Dataset {
 
   private Dataset prepare(DataSpec spec) {
     checkColumns(spec);
-    Notes doubts = new Notes();
-    Samples prepared = samples.asInputs(spec.columns(), doubts);
+    Notes warnings = new Notes();
+    Samples prepared = samples.asInputs(spec.columns(), warnings);
     int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
     if (!spec.scaling().isNone()) {
       if (spec.means().size() != channels) {
@@ -602,7 +607,7 @@ public final class Dataset {
     }
     Labels answers =
         spec.target().map(labels::scaledBy).orElseGet(() -> labels.numberedAs(spec.classes()));
-    return with(prepared, channels, answers, spec.outputs()).noting(doubts.list());
+    return with(prepared, channels, answers, spec.outputs()).noting(warnings.list());
   }
 
   public void checkColumns(DataSpec spec) {
@@ -664,7 +669,7 @@ public final class Dataset {
     Map<String, Long> counts = labels.counts(IntStream.range(0, size()).map(this::position));
     counts.keySet().removeAll(rareClasses());
     List<String> names = classes.stream().map(Notation::composed).toList();
-    names.forEach(name -> counts.putIfAbsent(name, (long) RareValueSuppression.LEAST_PEOPLE));
+    names.forEach(name -> counts.putIfAbsent(name, (long) RareValueSuppression.MIN_PEOPLE));
     double total = counts.values().stream().mapToLong(Long::longValue).sum();
     return names.stream().map(name -> Moments.rounded(counts.get(name) / total, 3)).toList();
   }

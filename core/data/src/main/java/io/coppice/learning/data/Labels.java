@@ -46,7 +46,7 @@ public record Labels(
   private static final int SAMPLES_OF_A_CLASS = 5;
 
   /** So many different numbers may be classes anyway. */
-  private static final int MOST_FEW_CLASSES = 20;
+  private static final int MAX_FEW_CLASSES = 20;
 
   private static final Pattern WHOLE = Pattern.compile("-?[0-9]{1,18}");
 
@@ -115,7 +115,7 @@ public record Labels(
    *
    * @throws DataFormatException if the classes are unknown
    */
-  float wanted(int sample) {
+  float targetValue(int sample) {
     return isLabelled(sample) ? wanted[ids[sample]] : NONE;
   }
 
@@ -126,7 +126,7 @@ public record Labels(
 
   /** The number of a sample's class. */
   public int number(int sample) {
-    return (int) wanted(sample);
+    return (int) targetValue(sample);
   }
 
   float weight(int sample) {
@@ -246,13 +246,13 @@ public record Labels(
 
   /** Whether there are so many different values that classes would make no sense. */
   public static boolean areTooMany(int different, int samples) {
-    return different > MOST_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
+    return different > MAX_FEW_CLASSES && samples < (long) SAMPLES_OF_A_CLASS * different;
   }
 
   /** The same labels as numbers to predict, if they are too many for classes. */
   public Labels orNumbers() {
     boolean haveFractions =
-        classes.size() > MOST_FEW_CLASSES && !names().stream().allMatch(Labels::isWhole);
+        classes.size() > MAX_FEW_CLASSES && !names().stream().allMatch(Labels::isWhole);
     if (!(haveFractions || areTooMany(classes.size(), ids.length))
         || !names().stream().allMatch(Labels::isNumber)) {
       return this;
@@ -264,7 +264,7 @@ public record Labels(
 
   /** Arrays have no title that tells numbered classes from a quantity. */
   static void noteNumbered(List<String> classes, Notes notes) {
-    if (classes.size() > MOST_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
+    if (classes.size() > MAX_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
       Target scale = Moments.target(classes.stream().mapToDouble(Double::parseDouble).toArray());
       notes.warn(
           "The labels are %,d different numbers, and each is treated as a class. If they are"

@@ -35,7 +35,7 @@ public final class Microaggregation {
     TreeMap<Float, Set<Long>> people = new TreeMap<>();
     for (int i = 0; i < values.length; i++) {
       Set<Long> found = people.computeIfAbsent(bounds.clamp(values[i]) + 0f, _ -> new HashSet<>());
-      if (found.size() < RareValueSuppression.LEAST_PEOPLE) {
+      if (found.size() < RareValueSuppression.MIN_PEOPLE) {
         found.add(persons[i]);
       }
     }
@@ -48,9 +48,9 @@ public final class Microaggregation {
     for (Map.Entry<Float, Set<Long>> value : people.entrySet()) {
       group.addAll(value.getValue());
       own.accept(value.getKey());
-      if (group.size() >= RareValueSuppression.LEAST_PEOPLE) {
+      if (group.size() >= RareValueSuppression.MIN_PEOPLE) {
         // A frequent value stays exact. Otherwise its shift would show the few who have joined it.
-        boolean isFrequent = value.getValue().size() == RareValueSuppression.LEAST_PEOPLE;
+        boolean isFrequent = value.getValue().size() == RareValueSuppression.MIN_PEOPLE;
         highest[groups] = value.getKey();
         shared[groups++] = isFrequent ? value.getKey() : (float) own.getAverage();
         group.clear();

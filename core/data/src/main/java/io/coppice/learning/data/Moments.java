@@ -19,9 +19,9 @@ public final class Moments {
 
   /** Scales each channel to mean 0 and deviation 1. */
   public static PixelScaling of(Dataset data) {
-    int plane = data.imageSize() / data.channels();
+    int plane = data.sampleSize() / data.channels();
     List<Moments> channels = Stream.generate(Moments::new).limit(data.channels()).toList();
-    float[] sample = new float[data.imageSize()];
+    float[] sample = new float[data.sampleSize()];
     for (int i = 0; i < data.size(); i++) {
       data.copySample(i, sample, 0);
       for (int v = 0; v < sample.length; v++) {

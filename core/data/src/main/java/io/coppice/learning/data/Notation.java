@@ -16,7 +16,7 @@ public enum Notation {
   /** No number has more characters. Searching longer texts could take hours. */
   private static final int LONGEST = 100;
 
-  private static final int MOST_FAST_DIGITS = 15;
+  private static final int MAX_FAST_DIGITS = 15;
   private static final double[] POWERS = {
     1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15
   };
@@ -89,7 +89,7 @@ public enum Notation {
     int point = -1;
     int start = isNegative ? 1 : 0;
     int length = text.length() - start;
-    if (length == 0 || length > MOST_FAST_DIGITS) {
+    if (length == 0 || length > MAX_FAST_DIGITS) {
       return Double.NaN;
     }
     for (int i = start; i < text.length(); i++) {

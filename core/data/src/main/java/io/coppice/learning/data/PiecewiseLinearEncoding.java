@@ -25,9 +25,9 @@ public record PiecewiseLinearEncoding(
     double deviation,
     @JsonProperty("marks-missing") boolean marksMissing) {
 
-  private static final int MOST_RAMPS = 32;
-  private static final int MOST_OF_A_TABLE = 1024;
-  private static final int LEAST_ROWS = 20;
+  private static final int MAX_RAMPS = 32;
+  private static final int MAX_OF_A_TABLE = 1024;
+  private static final int MIN_ROWS = 20;
 
   /** With fewer rows for each input of a table, networks overfit. */
   private static final int ROWS_PER_INPUT = 16;
@@ -99,8 +99,8 @@ public record PiecewiseLinearEncoding(
 
   /** How many ramps each column of a table may have. */
   public static int mostRamps(long rows, int columns) {
-    long share = Math.ceilDiv(Math.min(rows / ROWS_PER_INPUT, MOST_OF_A_TABLE), columns);
-    return Math.clamp(share, 2, MOST_RAMPS);
+    long share = Math.ceilDiv(Math.min(rows / ROWS_PER_INPUT, MAX_OF_A_TABLE), columns);
+    return Math.clamp(share, 2, MAX_RAMPS);
   }
 
   /** As {@link #of}, with a limit for the number of ramps. */
@@ -109,7 +109,7 @@ public record PiecewiseLinearEncoding(
     double[] values = histogram.keySet().stream().mapToDouble(value -> value).toArray();
     long[] counts = histogram.values().stream().mapToLong(count -> count).toArray();
     long rows = Arrays.stream(counts).sum();
-    if (rows < 2 * RareValueSuppression.LEAST_PEOPLE) {
+    if (rows < 2 * RareValueSuppression.MIN_PEOPLE) {
       return Optional.empty();
     }
     List<Double> knots = knots(values, counts, ramps);
@@ -137,7 +137,7 @@ public record PiecewiseLinearEncoding(
             knots,
             means,
             Moments.rounded(deviation, 2),
-            missing >= RareValueSuppression.LEAST_PEOPLE));
+            missing >= RareValueSuppression.MIN_PEOPLE));
   }
 
   /** One ramp with the input {@code (value - mean) / deviation}, from about -3 to 3. */
@@ -150,17 +150,17 @@ public record PiecewiseLinearEncoding(
 
   private static List<Double> knots(double[] values, long[] counts, int most) {
     long rows = Arrays.stream(counts).sum();
-    int first = indexOf(RareValueSuppression.LEAST_PEOPLE, counts);
-    int last = indexOf(rows + 1 - RareValueSuppression.LEAST_PEOPLE, counts);
+    int first = indexOf(RareValueSuppression.MIN_PEOPLE, counts);
+    int last = indexOf(rows + 1 - RareValueSuppression.MIN_PEOPLE, counts);
     // A frequent value, such as 0, counts only as one ramp's rows. The others share the rest.
     long[] capped = counts;
     long total = rows;
     for (long before = 0; total != before; total = Arrays.stream(capped).sum()) {
       before = total;
-      long step = Math.max(LEAST_ROWS, Math.ceilDiv(total, most));
+      long step = Math.max(MIN_ROWS, Math.ceilDiv(total, most));
       capped = Arrays.stream(counts).map(count -> Math.min(count, step)).toArray();
     }
-    int ramps = Math.clamp(total / LEAST_ROWS, 1, most);
+    int ramps = Math.clamp(total / MIN_ROWS, 1, most);
     int[] chosen = new int[ramps + 1];
     for (int k = 0; k <= ramps; k++) {
       chosen[k] = Math.clamp(indexOf(total * k / ramps, capped), first, last);

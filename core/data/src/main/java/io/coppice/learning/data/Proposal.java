@@ -21,7 +21,7 @@ public record Proposal(DataSpec spec, List<String> notes) {
     Labels.noteCombined(classes, notes);
     List<String> rare = List.copyOf(data.labelled().rareClasses());
     notes.warnIf(
-        !rare.isEmpty() && data.size() >= RareValueSuppression.LEAST_COUNTED,
+        !rare.isEmpty() && data.size() >= RareValueSuppression.MIN_COUNTED,
         "Fewer than five people have class %s. A run's definition reveals its name, but reports"
             + " five samples.",
         DataSpec.listed(rare));
@@ -33,7 +33,7 @@ public record Proposal(DataSpec spec, List<String> notes) {
     Dataset known = data.labelled();
     double[] numbers = new double[known.size()];
     Arrays.setAll(numbers, i -> Double.parseDouble(known.className(i)));
-    boolean isTrial = numbers.length < RareValueSuppression.LEAST_COUNTED;
+    boolean isTrial = numbers.length < RareValueSuppression.MIN_COUNTED;
     return spec.predicting(
         Moments.target(isTrial ? numbers : Moments.withoutWild(numbers, known.sources())));
   }

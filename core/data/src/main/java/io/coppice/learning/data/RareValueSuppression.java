@@ -29,10 +29,10 @@ import java.util.stream.Stream;
 public final class RareValueSuppression {
 
   /** No figure of a definition, and no input of a private run, rests on fewer people. */
-  public static final int LEAST_PEOPLE = 5;
+  public static final int MIN_PEOPLE = 5;
 
   /** Fewer samples are only a trial: any pattern in them may be chance. */
-  public static final int LEAST_COUNTED = 20;
+  public static final int MIN_COUNTED = 20;
 
   /** Inputs up to this size do not make training diverge. */
   private static final float HARMLESS = 10;
@@ -41,7 +41,7 @@ public final class RareValueSuppression {
 
   /** Whether some samples belong to fewer than five people. */
   public static boolean areFew(IntStream samples, IntToLongFunction persons) {
-    return samples.mapToLong(persons).distinct().limit(LEAST_PEOPLE).count() < LEAST_PEOPLE;
+    return samples.mapToLong(persons).distinct().limit(MIN_PEOPLE).count() < MIN_PEOPLE;
   }
 
   /**
@@ -71,7 +71,7 @@ public final class RareValueSuppression {
   public static int people(Dataset fitted) {
     return Math.min(
         fitted.people(),
-        withoutRareSamples(withoutDominantPeople(fitted)).people() + 2 * LEAST_PEOPLE);
+        withoutRareSamples(withoutDominantPeople(fitted)).people() + 2 * MIN_PEOPLE);
   }
 
   /**
@@ -85,7 +85,7 @@ public final class RareValueSuppression {
   }
 
   static Dataset withoutWildValues(Dataset data, UnaryOperator<Bounds> limits) {
-    return data.height() > 1 || data.size() < RareValueSuppression.LEAST_COUNTED
+    return data.height() > 1 || data.size() < RareValueSuppression.MIN_COUNTED
         ? data
         : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");
   }
@@ -94,7 +94,7 @@ public final class RareValueSuppression {
   public static Dataset withoutDominantPeople(Dataset data) {
     int[][] people = data.records();
     int[] sizes = Arrays.stream(people).mapToInt(samples -> samples.length).sorted().toArray();
-    int most = sizes.length < LEAST_PEOPLE ? 0 : sizes[sizes.length - LEAST_PEOPLE];
+    int most = sizes.length < MIN_PEOPLE ? 0 : sizes[sizes.length - MIN_PEOPLE];
     int[] kept = Arrays.stream(people).flatMapToInt(own -> evenly(own, most)).sorted().toArray();
     return data.subset(kept)
         .counting(
@@ -151,11 +151,11 @@ public final class RareValueSuppression {
     Map<String, Set<Long>> people = new TreeMap<>();
     for (int i = 0; i < data.size(); i++) {
       Set<Long> found = people.computeIfAbsent(data.className(i), _ -> new HashSet<>());
-      if (found.size() < LEAST_PEOPLE) {
+      if (found.size() < MIN_PEOPLE) {
         found.add(persons.applyAsLong(i));
       }
     }
-    people.values().removeIf(found -> found.size() == LEAST_PEOPLE);
+    people.values().removeIf(found -> found.size() == MIN_PEOPLE);
     return people.keySet();
   }
 
@@ -168,7 +168,7 @@ public final class RareValueSuppression {
    */
   private static Dataset clamped(
       Dataset data, long[] persons, UnaryOperator<Bounds> limits, String note) {
-    int inputs = data.samples().areImages() ? 0 : data.imageSize();
+    int inputs = data.samples().areImages() ? 0 : data.sampleSize();
     float[] values = new float[inputs + 1]; // the last one is the target
     List<Bounds.Finder> finders = Stream.generate(Bounds.Finder::new).limit(values.length).toList();
     for (int i = 0; i < data.size(); i++) {
@@ -199,6 +199,6 @@ public final class RareValueSuppression {
     if (values.length > 1) {
       data.copySample(sample, values, 0);
     }
-    values[values.length - 1] = data.target().isPresent() ? data.wanted(sample) : 0;
+    values[values.length - 1] = data.target().isPresent() ? data.targetValue(sample) : 0;
   }
 }

@@ -84,10 +84,10 @@ public interface Samples {
   /**
    * The inputs that a run's columns make of these values.
    *
-   * @param doubts takes what seems not to fit the run
+   * @param warnings takes what seems not to fit the run
    * @throws DataFormatException if a column is missing
    */
-  default Samples asInputs(List<Feature> columns, Notes doubts) {
+  default Samples asInputs(List<Feature> columns, Notes warnings) {
     return this;
   }
 
@@ -148,7 +148,7 @@ public interface Samples {
    * @param usual what runs on published data usually do; empty for other images
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record OfBytes(byte[] bytes, int imageSize, Optional<PixelScaling> usual) implements Samples {
+  record OfBytes(byte[] bytes, int sampleSize, Optional<PixelScaling> usual) implements Samples {
 
     private static final float[] FRACTIONS = new float[256];
 
@@ -158,8 +158,8 @@ public interface Samples {
       }
     }
 
-    public OfBytes(byte[] bytes, int imageSize) {
-      this(bytes, imageSize, Optional.empty());
+    public OfBytes(byte[] bytes, int sampleSize) {
+      this(bytes, sampleSize, Optional.empty());
     }
 
     @Override
@@ -174,8 +174,8 @@ public interface Samples {
 
     @Override
     public void copy(int sample, float[] target, int offset) {
-      int from = sample * imageSize;
-      for (int i = 0; i < imageSize; i++) {
+      int from = sample * sampleSize;
+      for (int i = 0; i < sampleSize; i++) {
         target[offset + i] = FRACTIONS[bytes[from + i] & 0xff];
       }
     }
@@ -189,7 +189,7 @@ public interface Samples {
     @Override
     public Optional<Samples> shaped(Dataset.Shape found, Dataset.Shape wanted, ImageFit fit) {
       List<Integer> lengths = found.lengths();
-      boolean isSameSize = found.imageSize() == wanted.imageSize();
+      boolean isSameSize = found.sampleSize() == wanted.sampleSize();
       if (lengths.equals(wanted.lengths())
           || (lengths.size() == 1 && wanted.channels() == 1 && isSameSize)) {
         return Optional.of(this);

@@ -27,7 +27,7 @@ final class Histogram {
   private static final int MANTISSA_BITS = 23;
 
   /** Smaller bins are cut only once. More digits would single out the value of one group. */
-  private static final int LEAST_ROWS = 20;
+  private static final int MIN_ROWS = 20;
 
   /**
    * @param first bits of the value nearest to 0, unsigned
@@ -71,7 +71,7 @@ final class Histogram {
 
   /** Into how many cells the next round cuts a bin; 0 if it stays. */
   private int cells(Bin bin) {
-    boolean isFine = bin.rows < LEAST_ROWS && bin.width < 1 << MANTISSA_BITS;
+    boolean isFine = bin.rows < MIN_ROWS && bin.width < 1 << MANTISSA_BITS;
     return isFine ? 0 : (int) Math.min(bin.width, Long.highestOneBit(CELLS * bin.rows / rows));
   }
 

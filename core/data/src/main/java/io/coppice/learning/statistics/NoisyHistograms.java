@@ -31,7 +31,7 @@ public final class NoisyHistograms {
   public static final long PERSON = 1 << 16;
 
   private static final int ASKED_RAMPS = 16;
-  private static final int MOST_RAMPS = 16;
+  private static final int MAX_RAMPS = 16;
 
   /** Each of the operator's knots counts as so many people, so that noise cannot erase them all. */
   private static final long AT_KNOT = 10;
@@ -40,7 +40,7 @@ public final class NoisyHistograms {
   private static final int LEARNABLE = 100;
 
   /** The largest share over the smallest. So no class weighs ten times less than another. */
-  private static final int MOST_UNEVEN = 100;
+  private static final int MAX_UNEVEN = 100;
 
   /** Marks a missing number, because inputs are never NaN. */
   private static final float MISSING = Float.MAX_VALUE;
@@ -127,17 +127,17 @@ public final class NoisyHistograms {
    *
    * @throws DataFormatException as {@link Dataset#fitByRecord}, or if samples have several rows
    */
-  public Dataset fit(Dataset table) {
+  public Dataset preprocess(Dataset table) {
     if (table.width() > 1) {
       throw new DataFormatException("The run counts single rows, but these samples are windows.");
     }
     return table.fitByRecord(raw, new Shape(raw.inputs(), 1, 1));
   }
 
-  /** What the {@linkplain #fit fitted} rows of one person add to the sum. */
+  /** What the {@linkplain #preprocess fitted} rows of one person add to the sum. */
   public long[] ofPerson(Dataset rows) {
     long[] sum = new long[length()];
-    float[] inputs = new float[rows.imageSize()];
+    float[] inputs = new float[rows.sampleSize()];
     for (int row = 0; row < rows.size(); row++) {
       rows.copySample(row, inputs, 0);
       for (Cells cells : columns) {
@@ -155,7 +155,7 @@ public final class NoisyHistograms {
       return length() - 1;
     }
     return asked.target().isPresent()
-        ? target.of(rows.wanted(row))
+        ? target.of(rows.targetValue(row))
         : peopleAt + 1 + rows.label(row);
   }
 
@@ -171,7 +171,7 @@ public final class NoisyHistograms {
     double spread = deviation / PERSON;
     long people = Math.max(1, Math.round(counts[peopleAt]));
     int most =
-        Math.min(MOST_RAMPS, PiecewiseLinearEncoding.mostRamps(people, asked.columns().size()));
+        Math.min(MAX_RAMPS, PiecewiseLinearEncoding.mostRamps(people, asked.columns().size()));
     List<Feature> found = new ArrayList<>(asked.columns());
     for (int c = 0, next = 0; c < found.size(); c++) {
       if (found.get(c) instanceof Feature.Number number && number.ramps().isPresent()) {
@@ -228,7 +228,7 @@ public final class NoisyHistograms {
             + " from learning it.",
         learnable,
         DataSpec.listed(rare));
-    double least = Math.max(learnable, Arrays.stream(ofClass).max().orElse(0) / MOST_UNEVEN);
+    double least = Math.max(learnable, Arrays.stream(ofClass).max().orElse(0) / MAX_UNEVEN);
     Arrays.setAll(ofClass, c -> Math.max(ofClass[c], least));
     double all = Arrays.stream(ofClass).sum();
     return Arrays.stream(ofClass).mapToObj(count -> Moments.rounded(count / all, 3)).toList();

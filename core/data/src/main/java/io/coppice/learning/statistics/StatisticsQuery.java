@@ -33,10 +33,10 @@ public record StatisticsQuery(DataSpec spec) {
   public static final int ROUNDS = 3;
 
   /** An agent sends 12 kB for a column of numbers, and 61 kB for one with words. */
-  public static final int MOST_COLUMNS = 1000;
+  public static final int MAX_COLUMNS = 1000;
 
   /** Larger counts are garbage, and could overflow. */
-  private static final long MOST_ROWS = 1L << 40;
+  private static final long MAX_ROWS = 1L << 40;
 
   /**
    * Asks for all columns of a table that may help, also those that are empty or constant there. It
@@ -129,7 +129,7 @@ public record StatisticsQuery(DataSpec spec) {
       double share = (double) rows / totals.getFirst()[rowsAt()];
       // With true counts, the difference to round 2 would show those of single agents.
       return WordSketch.of(
-          WordSketch.candidates(words, share), _ -> RareValueSuppression.LEAST_PEOPLE);
+          WordSketch.candidates(words, share), _ -> RareValueSuppression.MIN_PEOPLE);
     }
     Set<String> named = new HashSet<>(WordSketch.read(sketchIn(totals.get(1), column)).keySet());
     named.add("");
@@ -171,7 +171,7 @@ public record StatisticsQuery(DataSpec spec) {
     for (int round = 0; round < totals.size(); round++) {
       long[] counts =
           Arrays.stream(totals.get(round), column * Histogram.CELLS, (column + 1) * Histogram.CELLS)
-              .map(count -> Math.clamp(count, 0, MOST_ROWS))
+              .map(count -> Math.clamp(count, 0, MAX_ROWS))
               .toArray();
       histogram = round == 0 ? Histogram.of(counts) : histogram.refined(counts);
     }
@@ -203,7 +203,7 @@ public record StatisticsQuery(DataSpec spec) {
           new Distribution.Numbers(name, rows, histogram(c, totals).values());
       Distribution.Words texts =
           Distribution.Words.of(name, rows, words, isLabel ? spec.classes() : List.of());
-      if (rows > MOST_ROWS || numbers.missing() < 0 || texts.other() < 0) {
+      if (rows > MAX_ROWS || numbers.missing() < 0 || texts.other() < 0) {
         throw new DataFormatException(
             "The counts of %s do not add up: an agent or a keeper has sent garbage.", name);
       }

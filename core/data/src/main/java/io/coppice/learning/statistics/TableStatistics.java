@@ -144,8 +144,7 @@ public record TableStatistics(
     Map<String, Long> counts = new TreeMap<>(Labels.BY_NUMBER_OR_NAME);
     counts.putAll(found.counts());
     List<String> rare = asked.classes().stream().filter(name -> !counts.containsKey(name)).toList();
-    long each =
-        Math.max(RareValueSuppression.LEAST_PEOPLE, found.other() / Math.max(1, rare.size()));
+    long each = Math.max(RareValueSuppression.MIN_PEOPLE, found.other() / Math.max(1, rare.size()));
     rare.forEach(name -> counts.put(name, each));
     notes.warnIf(
         !rare.isEmpty(),

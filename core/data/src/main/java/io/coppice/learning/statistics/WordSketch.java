@@ -40,7 +40,7 @@ final class WordSketch {
   private static final byte END = -1;
 
   /** Of one agent. The sum can be read up to about 180 different ones. */
-  private static final int MOST_PIECES = 130;
+  private static final int MAX_PIECES = 130;
 
   /** Of all agents, when they share the room. */
   private static final int SHARED_PIECES = 160;
@@ -52,7 +52,7 @@ final class WordSketch {
 
   /** The vector for the rows of some words. If they are too many, it has the most frequent ones. */
   static long[] of(Map<String, Long> words) {
-    return of(frequent(words, MOST_PIECES), words::get);
+    return of(frequent(words, MAX_PIECES), words::get);
   }
 
   /** The vector for all of these words. */

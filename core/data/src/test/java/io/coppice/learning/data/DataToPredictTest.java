@@ -61,7 +61,7 @@ class DataToPredictTest {
         DataSpec.ofTable(Optional.of("price"), List.of(), ILLNESS.columns())
             .predicting(new Target(10, 3, "EUR"));
     Dataset data = found.fitToPredict(price, new Shape(1, 1, 1));
-    assertThat(data.wanted(0)).isEqualTo(-1);
+    assertThat(data.targetValue(0)).isEqualTo(-1);
     assertThat(IntStream.range(0, 2).mapToObj(data::isKnown)).containsExactly(true, false);
   }
 
@@ -74,7 +74,7 @@ class DataToPredictTest {
         .hasMessageContaining("has all its 2 images in one folder;");
     Dataset data =
         Datasets.open(directory, Split.TEST).fitToPredict(DataSpec.numbered(2), new Shape(3, 4, 4));
-    assertThat(data.imageSize()).isEqualTo(48);
+    assertThat(data.sampleSize()).isEqualTo(48);
     assertThat(data.name(1)).isEqualTo("b.png");
   }
 

@@ -64,7 +64,7 @@ class PiecewiseLinearEncodingTest {
   void aColumnHasMean0AndVariance1() throws IOException {
     Random random = new Random(1);
     Dataset data = table(2000, _ -> Math.exp(3 * random.nextGaussian()));
-    Dataset fitted = data.fit(data.spec());
+    Dataset fitted = data.preprocess(data.spec());
     int inputs = data.spec().inputs();
     float[] all = new float[2000 * inputs];
     IntStream.range(0, 2000).forEach(i -> fitted.copySample(i, all, i * inputs));
@@ -80,8 +80,8 @@ class PiecewiseLinearEncodingTest {
   void warnsWhenDataLeaveTheKnots() throws IOException {
     DataSpec spec = table(100, i -> i + 0.5).spec();
 
-    assertThat(table(100, i -> i + 3.5).fit(spec).notes()).isEmpty();
-    assertThat(table(100, i -> i + 30.5).fit(spec).notes())
+    assertThat(table(100, i -> i + 3.5).preprocess(spec).notes()).isEmpty();
+    assertThat(table(100, i -> i + 30.5).preprocess(spec).notes())
         .singleElement()
         .asString()
         .contains("well outside the model's range", "x (23 of 100 outside 2.5 to 97.5)");

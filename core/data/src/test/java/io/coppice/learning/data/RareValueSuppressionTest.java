@@ -54,11 +54,11 @@ class RareValueSuppressionTest {
 
   private static Dataset protect(Dataset data, DataSpec spec) {
     return RareValueSuppression.protect(
-        data.fitPrivately(spec, new Shape(spec.inputs(), 1, data.width())));
+        data.preprocessPrivately(spec, new Shape(spec.inputs(), 1, data.width())));
   }
 
   private static List<Float> inputs(Dataset data, int sample) {
-    float[] values = new float[data.imageSize()];
+    float[] values = new float[data.sampleSize()];
     data.copySample(sample, values, 0);
     return IntStream.range(0, values.length).mapToObj(i -> values[i]).toList();
   }
@@ -139,7 +139,7 @@ class RareValueSuppressionTest {
     DataSpec narrow = spec(ramps(age - 0.2, age - 0.1, age + 0.1, age + 0.2));
     Dataset ages = patients(p -> "" + p);
 
-    assertThat(alike(ages.fit(narrow))).as("in an open run").contains(6L);
+    assertThat(alike(ages.preprocess(narrow))).as("in an open run").contains(6L);
     assertThat(alike(protect(ages, narrow))).allMatch(samples -> samples >= 6 * 5);
   }
 
@@ -188,7 +188,7 @@ class RareValueSuppressionTest {
         DataSpec.ofTable(Optional.of("x"), List.of(), List.of(number("label")))
             .predicting(new Target(0, 1, ""));
     Dataset data = protect(patients(p -> p == 0 ? "85" : "0"), spec);
-    assertThat(IntStream.range(0, 600).mapToObj(data::wanted)).containsOnly(0f);
+    assertThat(IntStream.range(0, 600).mapToObj(data::targetValue)).containsOnly(0f);
   }
 
   @Test
@@ -257,10 +257,10 @@ class RareValueSuppressionTest {
   void aWildValueSetsNoScaleAndDoesNotRuinAnOpenRun() throws IOException {
     Dataset data = table("x,label", 200, i -> i == 7 ? "1e9,1e9" : i + ".5," + i + ".5");
     assertThat(data.spec().target().orElseThrow().deviation()).isBetween(50.0, 60.0);
-    Dataset fitted = data.fit(data.spec().withoutRamps());
+    Dataset fitted = data.preprocess(data.spec().withoutRamps());
     Dataset used = RareValueSuppression.withoutWildValues(fitted);
     assertThat(inputs(used, 7)).containsExactly(10f);
-    assertThat(used.wanted(7)).isEqualTo(10f);
+    assertThat(used.targetValue(7)).isEqualTo(10f);
     assertThat(inputs(used, 199)).isEqualTo(inputs(fitted, 199));
   }
 }

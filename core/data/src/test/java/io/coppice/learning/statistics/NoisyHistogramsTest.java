@@ -46,7 +46,7 @@ class NoisyHistogramsTest {
   }
 
   private static long[] sum(NoisyHistograms histograms, Dataset table) {
-    Dataset rows = histograms.fit(table);
+    Dataset rows = histograms.preprocess(table);
     long[] sum = new long[histograms.length()];
     for (int[] person : rows.records()) {
       long[] own = histograms.ofPerson(rows.subset(person));

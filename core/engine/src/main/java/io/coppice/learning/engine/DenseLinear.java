@@ -27,7 +27,7 @@ final class DenseLinear implements WeightComputation {
           && DenseLinear.class.getResource("/org/nd4j/linalg/factory/Nd4j.class") != null;
 
   /** Loading ND4J takes seconds and over 100 MB, which smaller layers never earn back. */
-  private static final int LEAST_NATIVE_WEIGHTS = 1 << 20;
+  private static final int MIN_NATIVE_WEIGHTS = 1 << 20;
 
   private final WeightedLayer layer;
   private final int rows;
@@ -82,7 +82,7 @@ final class DenseLinear implements WeightComputation {
     this.y = new float[rows * Kernels.withSlack(batch)];
     this.x = allGradients == null ? null : new float[batch * pitch];
     this.xGradient = layer.inGradient() == null ? null : new float[batch * pitch];
-    boolean isNative = allGradients == null && HAS_ND4J && weights.length >= LEAST_NATIVE_WEIGHTS;
+    boolean isNative = allGradients == null && HAS_ND4J && weights.length >= MIN_NATIVE_WEIGHTS;
     this.product = isNative ? new NativeProduct(rows, pitch, batch) : null;
   }
 

@@ -26,7 +26,7 @@ public final class WarmUp {
   private static final int BATCH = 20;
 
   /** On some processors the Vector API may never be twice as fast. */
-  private static final int MOST_STEPS = 200;
+  private static final int MAX_STEPS = 200;
 
   /** Leaves the processor to the compiler. */
   private static final Duration PAUSE = Duration.ofMillis(50);
@@ -68,7 +68,7 @@ public final class WarmUp {
   /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
   private static void compile(BooleanSupplier isWanted) {
     try {
-      int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MOST_STEPS;
+      int steps = Kernels.best().getClass() == PLAIN.getClass() ? 0 : MAX_STEPS;
       for (KernelPolicy policy : List.of(KernelPolicy.DENSE, KernelPolicy.SPARSE)) {
         while (steps-- > 0
             && isWanted.getAsBoolean()

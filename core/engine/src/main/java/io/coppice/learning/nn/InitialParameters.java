@@ -1,7 +1,7 @@
 package io.coppice.learning.nn;
 
-import io.coppice.learning.model.ParameterTensor;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.model.ParameterTensor;
 import java.util.List;
 import java.util.Map;
 import java.util.function.DoubleSupplier;

@@ -26,9 +26,9 @@ import java.util.stream.IntStream;
 public final class Motion {
 
   /** A frame has at most so many cells, whatever its size. */
-  private static final double MOST_CELLS = 40_000;
+  private static final double MAX_CELLS = 40_000;
 
-  private static final int LEAST_CELLS = 12;
+  private static final int MIN_CELLS = 12;
 
   /** With the weight below, an object that stops becomes background after about 7 seconds. */
   private static final float MIXTURE_SECONDS = 30;
@@ -39,7 +39,7 @@ public final class Motion {
   /**
    * Of 255. In a clean video, the mixture's variances shrink until compression looks like motion.
    */
-  private static final int LEAST_CHANGE = 20;
+  private static final int MIN_CHANGE = 20;
 
   /** Of 255. A covered lens shows nothing brighter. */
   private static final int BLACK = 32;
@@ -76,7 +76,7 @@ public final class Motion {
     this.picture = picture;
     step =
         Math.min(
-            (int) Math.ceil(Math.sqrt(picture.area() / MOST_CELLS)),
+            (int) Math.ceil(Math.sqrt(picture.area() / MAX_CELLS)),
             Math.min(picture.width(), picture.height()));
     rowStep = Math.ceilDiv(step, 3);
     width = picture.width() / step;
@@ -186,7 +186,7 @@ public final class Motion {
         if (!isShown(x * step + across, picture.width())
             || !isShown(y * step + down, picture.height())) {
           changed.data[cell] = 0;
-        } else if (changed.data[cell] != 0 && scene.difference(cell) >= LEAST_CHANGE) {
+        } else if (changed.data[cell] != 0 && scene.difference(cell) >= MIN_CHANGE) {
           count++;
         } else {
           changed.data[cell] = 0;
@@ -209,7 +209,7 @@ public final class Motion {
     for (Contour contour : BinaryImageOps.contourExternal(closed, ConnectRule.EIGHT)) {
       Box box = around(contour.external);
       int[] own = cellsIn(box).filter(cell -> closed.data[cell] != 0).toArray();
-      if (own.length < LEAST_CELLS || scene.shows(own)) {
+      if (own.length < MIN_CELLS || scene.shows(own)) {
         continue;
       }
       if (scene.isVacated(contour.external)) {

@@ -26,7 +26,7 @@ final class Scene {
   private static final double SAME = 0.85;
 
   /** Fewer cells match some place by chance. */
-  private static final int LEAST_COMPARED = 48;
+  private static final int MIN_COMPARED = 48;
 
   private final int width;
   private final int height;
@@ -178,7 +178,7 @@ final class Scene {
         IntStream.iterate(0, i -> i < cells.length, i -> i + 1 + cells.length / 200)
             .map(i -> cells[i])
             .toArray();
-    return cells.length >= LEAST_COMPARED
+    return cells.length >= MIN_COMPARED
         && IntStream.range(0, 25)
             .anyMatch(i -> correlation(some, (i / 5 - 2) * width + i % 5 - 2) > SAME);
   }

@@ -6,7 +6,7 @@ import io.coppice.learning.data.image.Box;
 public final class Track {
 
   /** Noise and flicker do not last this many frames. */
-  private static final int LEAST_FRAMES = 3;
+  private static final int MIN_FRAMES = 3;
 
   /** An object that enters the picture is reported when it is inside, or after this time. */
   private static final long ENTERING_MILLIS = 500;
@@ -102,7 +102,7 @@ public final class Track {
    * @param step pixels by which a box may be off
    */
   boolean hasTravelled(Box picture, int step) {
-    return frames >= LEAST_FRAMES
+    return frames >= MIN_FRAMES
         && distance(first, last) >= Math.max(2 * step, Math.min(last.width(), last.height()) / 4.0)
         && (!last.touches(picture) || lastAt - start >= ENTERING_MILLIS);
   }

@@ -17,7 +17,7 @@ import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.Thresholds;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.predict.PhotoChecks.Pixels;
-import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -67,7 +67,7 @@ public final class Model implements AutoCloseable {
     used =
         checks.known().isEmpty()
             ? new int[0]
-            : KnownPhotos.usedFeatures(model.architecture().stack(), model.parameters());
+            : NoveltyDetector.usedFeatures(model.architecture().stack(), model.parameters());
     predictor = model.predictor(1, KernelPolicy.USUAL);
   }
 
@@ -164,7 +164,7 @@ public final class Model implements AutoCloseable {
   public Prediction predictRows(List<Row> rows) {
     return encoder.missing(rows) == 1
         ? Prediction.EMPTY
-        : compute(encoder.inputs(rows), encoder.doubts(rows));
+        : compute(encoder.inputs(rows), encoder.warnings(rows));
   }
 
   /**
@@ -256,7 +256,7 @@ public final class Model implements AutoCloseable {
    * @param plain what its batch has computed, without the features that tell an unknown photo
    */
   Prediction ofSample(Dataset images, int sample, boolean isPart, Prediction plain) {
-    float[] inputs = new float[images.imageSize()];
+    float[] inputs = new float[images.sampleSize()];
     images.copySample(sample, inputs, 0);
     return checked(
         Pixels.of(model, PhotoChecks.shape(images), inputs),

@@ -6,7 +6,7 @@ import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.PixelScaling;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.Shape;
-import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.solve.NoveltyDetector;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -17,7 +17,7 @@ import java.util.stream.IntStream;
  *
  * @param brightness that nearly all training photos reach, from 0 to 1
  */
-public record PhotoChecks(OptionalDouble brightness, Optional<KnownPhotos> known) {
+public record PhotoChecks(OptionalDouble brightness, Optional<NoveltyDetector> known) {
 
   public static final PhotoChecks NONE = new PhotoChecks(OptionalDouble.empty(), Optional.empty());
 
@@ -37,7 +37,7 @@ public record PhotoChecks(OptionalDouble brightness, Optional<KnownPhotos> known
    */
   public static double brightness(TrainedModel model, Dataset inputs) {
     int step = 1 + inputs.size() / 1000;
-    float[] values = new float[inputs.imageSize()];
+    float[] values = new float[inputs.sampleSize()];
     double[] all =
         IntStream.iterate(0, i -> i < inputs.size(), i -> i + step)
             .mapToDouble(
@@ -62,14 +62,14 @@ public record PhotoChecks(OptionalDouble brightness, Optional<KnownPhotos> known
    *
    * @throws DataFormatException if they are damaged, or of another model
    */
-  public static Optional<KnownPhotos> knownBeside(Path file, TrainedModel model) {
-    Optional<KnownPhotos> known = KnownPhotos.read(KnownPhotos.beside(file));
+  public static Optional<NoveltyDetector> knownBeside(Path file, TrainedModel model) {
+    Optional<NoveltyDetector> known = NoveltyDetector.read(NoveltyDetector.beside(file));
     if (known.isPresent()
         && !known
             .get()
             .belongsTo(model.architecture().stack(), model.mask().appliedTo(model.parameters()))) {
       throw new DataFormatException(
-          "%s belongs to another model; replace or remove it.", KnownPhotos.beside(file));
+          "%s belongs to another model; replace or remove it.", NoveltyDetector.beside(file));
     }
     return known;
   }

@@ -39,8 +39,8 @@ public final class PredictedData {
   }
 
   private Prediction plain(int sample) {
-    List<String> doubts = rows.map(table -> table.doubts(sample)).orElse(List.of());
-    return Prediction.of(model, outputs.predicted(sample), outputs.values(sample), doubts);
+    List<String> warnings = rows.map(table -> table.warnings(sample)).orElse(List.of());
+    return Prediction.of(model, outputs.predicted(sample), outputs.values(sample), warnings);
   }
 
   /** The network's outputs, also for empty samples, and their scores. */

@@ -1,10 +1,10 @@
 package io.coppice.learning.predict;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.image.Box;
 import io.coppice.learning.data.image.Frame;
 import io.coppice.learning.data.image.Images;
 import io.coppice.learning.predict.TrackedObject.State;
-import io.coppice.common.random.SplitMix64;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TrackCrops implements AutoCloseable {
 
-  private static final int MOST = 5;
+  private static final int MAX = 5;
   private static final int SIDE = 128;
 
   /** Ignored tracks never leave. Others have left by then. */
@@ -119,7 +119,7 @@ public final class TrackCrops implements AutoCloseable {
       return;
     }
     crops.images.add(frame.crop(box, SIDE));
-    if (crops.images.size() > MOST) {
+    if (crops.images.size() > MAX) {
       IntStream.rangeClosed(1, crops.images.size() / 2).forEach(i -> crops.images.remove(i));
       crops.stride *= 2;
     }

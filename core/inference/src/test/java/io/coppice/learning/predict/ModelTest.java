@@ -101,7 +101,7 @@ class ModelTest {
     TrainedModel read = OnnxFile.read(file);
     Dataset data =
         Datasets.open(directory.resolve("data"), Split.TEST)
-            .fit(read.data(), COLOURED.stack().input());
+            .preprocess(read.data(), COLOURED.stack().input());
     try (Model saved = Model.open(file);
         Predictor predictor =
             new Predictor(

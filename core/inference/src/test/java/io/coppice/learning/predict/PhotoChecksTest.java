@@ -14,8 +14,8 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.solve.Gratings;
-import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.learning.solve.LinearDiscriminant;
+import io.coppice.learning.solve.NoveltyDetector;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,7 +62,7 @@ class PhotoChecksTest {
     file = directory.resolve("model.onnx");
     OnnxFile.write(model(solved), "test", file);
     Files.write(
-        KnownPhotos.beside(file),
+        NoveltyDetector.beside(file),
         head.known(sums, solved).limitedBy(TRAIN, false, NETWORK.stack(), solved, FULL).toJson());
     Files.writeString(
         Path.of(file + ".card.json"),
@@ -80,7 +80,7 @@ class PhotoChecksTest {
   }
 
   private static List<Prediction> answers(Model model, int label, double light) {
-    float[] values = new float[NEW.imageSize()];
+    float[] values = new float[NEW.sampleSize()];
     return IntStream.range(0, NEW.size())
         .filter(i -> NEW.label(i) == label)
         .mapToObj(
@@ -99,7 +99,7 @@ class PhotoChecksTest {
           .filteredOn(one -> "unknown".equals(one.label()))
           .hasSizeGreaterThan(85);
     }
-    Files.delete(KnownPhotos.beside(file));
+    Files.delete(NoveltyDetector.beside(file));
     try (Model model = Model.open(file)) {
       assertThat(answers(model, 3, 1)).noneMatch(Prediction::isUnknown);
     }
@@ -121,7 +121,7 @@ class PhotoChecksTest {
     OnnxFile.write(model(InitialParameters.of(NETWORK, 1)), "test", file);
     assertThatThrownBy(() -> Model.open(file)).hasMessageContaining("belongs to another model");
 
-    Files.writeString(KnownPhotos.beside(file), "{\"limit\": 1}");
+    Files.writeString(NoveltyDetector.beside(file), "{\"limit\": 1}");
     assertThatThrownBy(() -> Model.open(file)).hasMessageContaining("is damaged");
   }
 }

@@ -32,7 +32,7 @@ import java.util.stream.Stream;
 public final class CFile {
 
   private static final String NONE = "0";
-  private static final String MOST = real(Float.MAX_VALUE);
+  private static final String MAX = real(Float.MAX_VALUE);
 
   /** The name of a function of {@code layers.c}. */
   private static final Pattern FUNCTION = Pattern.compile("cp_\\w+\\(");
@@ -215,12 +215,12 @@ public final class CFile {
             c -> at(n, Role.BIAS, c) - at(n, Role.RUNNING_MEAN, c) * factor.applyAsDouble(c));
       }
       case LayerSpec.Scaling s -> scale(out, s.factors()::get, s.shifts()::get);
-      case LayerSpec.Relu _ -> call("cp_rectify", values, out.size(), 1, 0, MOST);
+      case LayerSpec.Relu _ -> call("cp_rectify", values, out.size(), 1, 0, MAX);
       case LayerSpec.Activation(ActivationFunction curve, double a, double b) -> {
         switch (curve) {
           case LINE -> scale(out, _ -> a, _ -> b);
           case CLIP -> call("cp_rectify", values, out.size(), 1, bound(a), bound(b));
-          case LEAKY_RELU -> call("cp_rectify", values, out.size(), real(a), "-" + MOST, MOST);
+          case LEAKY_RELU -> call("cp_rectify", values, out.size(), real(a), "-" + MAX, MAX);
           default -> throw unknown("the activation " + curve);
         }
       }

@@ -53,7 +53,7 @@ public final class OnnxFile {
   private static final int OPERATOR_SET = 15;
 
   /** Protocol Buffers must stay below 2 GiB. This leaves 1 MiB for the graph. */
-  private static final long MOST_PARAMETER_BYTES = (1L << 31) - (1L << 20);
+  private static final long MAX_PARAMETER_BYTES = (1L << 31) - (1L << 20);
 
   private static final int MANY_ZEROS_PERCENT = 25;
 
@@ -231,7 +231,7 @@ public final class OnnxFile {
    */
   static void checkSize(ParameterLayout layout) {
     checkArgument(
-        (long) Float.BYTES * layout.size() <= MOST_PARAMETER_BYTES,
+        (long) Float.BYTES * layout.size() <= MAX_PARAMETER_BYTES,
         "%,d parameters make an ONNX file of more than 2 GiB.",
         layout.size());
   }

@@ -108,7 +108,7 @@ public final class Predictions {
    */
   public double error(int sample) {
     if (inputs.target().isPresent()) {
-      return Math.abs(values[sample][0] - inputs.target().get().number(inputs.wanted(sample)));
+      return Math.abs(values[sample][0] - inputs.target().get().number(inputs.targetValue(sample)));
     }
     return inputs.isKnown(sample) && predicted[sample] == inputs.label(sample) ? 0 : 1;
   }

@@ -3,11 +3,11 @@ package io.coppice.learning.onnx;
 import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.nn.Shape;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
-import io.coppice.common.random.SplitMix64;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

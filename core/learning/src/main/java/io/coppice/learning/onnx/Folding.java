@@ -176,7 +176,7 @@ final class Folding {
     List<Integer> shape = inputs.getFirst().integers().stream().map(Math::toIntExact).toList();
     int size = shape.stream().reduce(1, Math::multiplyExact);
     checkArgument(
-        size >= 0 && size <= Tensor.MOST_VALUES, "A constant of shape %s is too large.", shape);
+        size >= 0 && size <= Tensor.MAX_VALUES, "A constant of shape %s is too large.", shape);
     double[] values = new double[size];
     Arrays.fill(values, value == null ? 0 : value.value());
     return Tensor.of(shape, value != null && value.whole(), values);

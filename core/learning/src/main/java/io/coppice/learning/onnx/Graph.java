@@ -38,15 +38,15 @@ record Graph(
     List<Node> nodes) {
 
   /** No real network comes close. */
-  private static final int MOST_NODES = 10_000;
+  private static final int MAX_NODES = 10_000;
 
   static Graph of(ModelProto model) {
     GraphProto graph = model.getGraph();
     checkArgument(
-        graph.getNodeCount() <= MOST_NODES,
+        graph.getNodeCount() <= MAX_NODES,
         "The network has %,d operators; it may have %,d.",
         graph.getNodeCount(),
-        MOST_NODES);
+        MAX_NODES);
     Map<String, TensorProto> constants = new LinkedHashMap<>();
     graph.getInitializerList().forEach(tensor -> constants.put(tensor.getName(), tensor));
     checkArgument(

@@ -32,7 +32,7 @@ public final class MobileNet {
 
   public static final Shape USUAL_INPUT = new Shape(3, Images.PHOTO_SIDE, Images.PHOTO_SIDE);
 
-  private static final int LEAST_SIDE = 32;
+  private static final int MIN_SIDE = 32;
   private static final int LONGEST_SIDE = 1024;
 
   private static final String SOURCE =
@@ -60,7 +60,7 @@ public final class MobileNet {
         takes(input),
         "%s takes 3 channels (rgb, also for grey photos) and sides of %d to %d pixels, not %s.",
         NAME,
-        LEAST_SIDE,
+        MIN_SIDE,
         LONGEST_SIDE,
         input);
     this.file = file;
@@ -70,7 +70,7 @@ public final class MobileNet {
   /** Whether the network can have this input. */
   public static boolean takes(Shape input) {
     return input.channels() == 3
-        && Math.min(input.height(), input.width()) >= LEAST_SIDE
+        && Math.min(input.height(), input.width()) >= MIN_SIDE
         && Math.max(input.height(), input.width()) <= LONGEST_SIDE;
   }
 

@@ -44,7 +44,7 @@ public final class OnnxNetwork {
   private static final LayerSpec CHANNELS_FIRST = new LayerSpec.Transpose(2, 0, 1);
 
   /** Bytes of a graph without weights. A network of a thousand layers needs half a megabyte. */
-  private static final int MOST_GRAPH_BYTES = 4 << 20;
+  private static final int MAX_GRAPH_BYTES = 4 << 20;
 
   private final Map<String, String> metadata;
   private final Graph graph;
@@ -130,9 +130,9 @@ public final class OnnxNetwork {
    */
   public static OnnxNetwork of(ByteBuffer graph) {
     checkArgument(
-        graph.remaining() <= MOST_GRAPH_BYTES,
+        graph.remaining() <= MAX_GRAPH_BYTES,
         "A graph has at most %,d bytes, not %,d.",
-        MOST_GRAPH_BYTES,
+        MAX_GRAPH_BYTES,
         graph.remaining());
     try {
       return of(ModelProto.parseFrom(graph.duplicate()));
@@ -203,10 +203,10 @@ public final class OnnxNetwork {
   public Architecture architecture() {
     ByteBuffer bytes = ByteBuffer.wrap(stored.toByteArray());
     checkArgument(
-        bytes.remaining() <= MOST_GRAPH_BYTES,
+        bytes.remaining() <= MAX_GRAPH_BYTES,
         "The graph has %,d bytes; it may have %,d.",
         bytes.remaining(),
-        MOST_GRAPH_BYTES);
+        MAX_GRAPH_BYTES);
     boolean channelsLast =
         !stack.layers().isEmpty() && stack.layers().getFirst().equals(CHANNELS_FIRST);
     LayerStack channelsFirst =

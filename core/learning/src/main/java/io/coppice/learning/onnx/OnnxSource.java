@@ -27,7 +27,7 @@ import java.util.stream.Collectors;
 final class OnnxSource {
 
   /** The limit of Protocol Buffers. */
-  private static final long MOST_BYTES = Integer.MAX_VALUE;
+  private static final long MAX_BYTES = Integer.MAX_VALUE;
 
   private OnnxSource() {}
 
@@ -57,7 +57,7 @@ final class OnnxSource {
   }
 
   private static void checkSize(Path file, long bytes) {
-    if (bytes > MOST_BYTES) {
+    if (bytes > MAX_BYTES) {
       throw new DataFormatException(
           "%s has %,d MiB; Coppice reads models of less than 2 GiB.", file, bytes >> 20);
     }

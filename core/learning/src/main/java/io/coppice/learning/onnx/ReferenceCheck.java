@@ -33,14 +33,14 @@ import java.util.OptionalDouble;
 public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDouble parameters) {
 
   private static final float LEARNING_RATE = 0.05f;
-  private static final double MOST_FOR_OUTPUTS = 1e-4;
-  private static final double MOST_AFTER_TRAINING = 1e-3;
+  private static final double MAX_FOR_OUTPUTS = 1e-4;
+  private static final double MAX_AFTER_TRAINING = 1e-3;
 
   /** Whether rounding explains the differences. */
   public boolean agrees() {
-    return outputs <= MOST_FOR_OUTPUTS
-        && losses.orElse(0) <= MOST_AFTER_TRAINING
-        && parameters.orElse(0) <= MOST_AFTER_TRAINING;
+    return outputs <= MAX_FOR_OUTPUTS
+        && losses.orElse(0) <= MAX_AFTER_TRAINING
+        && parameters.orElse(0) <= MAX_AFTER_TRAINING;
   }
 
   /**

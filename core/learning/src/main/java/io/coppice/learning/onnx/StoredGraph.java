@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 final class StoredGraph {
 
   /** From this version of the format on, initialisers need not be inputs. */
-  private static final int LEAST_FORMAT = 4;
+  private static final int MIN_FORMAT = 4;
 
   private StoredGraph() {}
 
@@ -66,7 +66,7 @@ final class StoredGraph {
         .map(tensor -> weights.contains(tensor.getName()) ? withoutData(tensor) : tensor)
         .forEach(proto::addInitializer);
     return ModelProto.newBuilder()
-        .setIrVersion(Math.max(file.getIrVersion(), LEAST_FORMAT))
+        .setIrVersion(Math.max(file.getIrVersion(), MIN_FORMAT))
         .addAllMetadataProps(
             file.getMetadataPropsList().stream()
                 .filter(entry -> Set.of(OnnxNetwork.SOURCE, Backbone.HEAD).contains(entry.getKey()))

@@ -26,7 +26,7 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
   static final double BATCH = Double.NaN;
 
   /** Most values of a tensor that is computed with. Shapes and parameters of nodes are small. */
-  static final int MOST_VALUES = 1 << 12;
+  static final int MAX_VALUES = 1 << 12;
 
   /** Types of weights. */
   private static final List<Integer> FLOATS = List.of(DataType.FLOAT_VALUE, DataType.FLOAT16_VALUE);
@@ -80,7 +80,7 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
   /** The values in row-major order. */
   double[] values() {
     checkArgument(
-        size() <= MOST_VALUES,
+        size() <= MAX_VALUES,
         "A constant of shape %s is too large to compute with; export the model with constants"
             + " folded.",
         shape);

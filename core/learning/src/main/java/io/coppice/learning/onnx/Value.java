@@ -22,7 +22,7 @@ final class Value {
   private static final int DEEPEST = 8;
 
   /** Operators of one activation. GELU has five. */
-  private static final int MOST_OPERATORS = 16;
+  private static final int MAX_OPERATORS = 16;
 
   /**
    * A function of every single value.
@@ -50,7 +50,7 @@ final class Value {
     }
 
     private static boolean areShort(Function a, Function b) {
-      return a != null && b != null && a.operators + b.operators < MOST_OPERATORS;
+      return a != null && b != null && a.operators + b.operators < MAX_OPERATORS;
     }
   }
 

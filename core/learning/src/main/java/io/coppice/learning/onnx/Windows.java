@@ -16,7 +16,7 @@ import java.util.List;
 record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
 
   /** No more pixels than an image may have. */
-  private static final long MOST_PIXELS = 1 << 20;
+  private static final long MAX_PIXELS = 1 << 20;
 
   /**
    * Reads the attributes of a node.
@@ -71,7 +71,7 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
     long[] found = attributes.integers(name);
     long[] values = found == null ? usual : found;
     checkArgument(values != null, "%s lacks %s.", node, name);
-    if (values.length != count || Arrays.stream(values).anyMatch(v -> v < 0 || v > MOST_PIXELS)) {
+    if (values.length != count || Arrays.stream(values).anyMatch(v -> v < 0 || v > MAX_PIXELS)) {
       throw attributes.refused(
           name, Arrays.toString(values), "It must be " + count + " numbers, none negative.");
     }

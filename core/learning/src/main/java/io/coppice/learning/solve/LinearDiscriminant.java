@@ -31,7 +31,7 @@ import java.util.stream.IntStream;
  */
 public final class LinearDiscriminant implements Solver {
 
-  private static final int MOST_FEATURES = 4096;
+  private static final int MAX_FEATURES = 4096;
 
   /**
    * The logit of a class without images. Those of the others have a mean of 0, so it never wins.
@@ -58,9 +58,9 @@ public final class LinearDiscriminant implements Solver {
     this.bias = stack.layout().find(head.name(), Role.BIAS).orElseThrow();
     this.features = features(stack);
     checkArgument(
-        features <= MOST_FEATURES,
+        features <= MAX_FEATURES,
         "its last layer must have at most %,d inputs, not %,d",
-        MOST_FEATURES,
+        MAX_FEATURES,
         features);
   }
 
@@ -167,11 +167,11 @@ public final class LinearDiscriminant implements Solver {
    * @param solved the parameters that these sums gave
    * @throws ArithmeticException if no images can have these sums
    */
-  public KnownPhotos known(double[] sums, float[] solved) {
+  public NoveltyDetector known(double[] sums, float[] solved) {
     List<Means> classes = classes(sums);
     double images = classes.stream().mapToDouble(Means::count).sum();
     double[][] means = classes.stream().map(Means::plain).toArray(double[][]::new);
-    return KnownPhotos.of(covariance(sums, classes, images), means, images, stack, solved);
+    return NoveltyDetector.of(covariance(sums, classes, images), means, images, stack, solved);
   }
 
   @Override

@@ -40,7 +40,7 @@ public final class AgentBenefits implements AutoCloseable {
   public record Place(String agent, int rounds, double benefit, boolean standsOut) {}
 
   /** Fewer rounds prove nothing. */
-  private static final int LEAST_ROUNDS = 5;
+  private static final int MIN_ROUNDS = 5;
 
   /** Standard errors below 0 from which harm is not a matter of luck. */
   private static final double CERTAIN = 3;
@@ -104,7 +104,7 @@ public final class AgentBenefits implements AutoCloseable {
               List<Double> ofRounds = agent.getValue();
               double mean = mean(ofRounds);
               boolean standsOut =
-                  ofRounds.size() >= LEAST_ROUNDS
+                  ofRounds.size() >= MIN_ROUNDS
                       && mean < -CERTAIN * standardError(ofRounds)
                       && median - mean > FAR * usualDistance;
               return new Place(agent.getKey(), ofRounds.size(), mean, standsOut);

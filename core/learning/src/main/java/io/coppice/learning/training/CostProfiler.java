@@ -2,6 +2,7 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Numbers.median;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.engine.CpuClock;
@@ -11,7 +12,6 @@ import io.coppice.learning.model.RandomMask;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
-import io.coppice.common.random.SplitMix64;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -141,7 +141,7 @@ public record CostProfiler(
             architecture.height(),
             architecture.width(),
             architecture.classes());
-    byte[] pixels = new byte[Math.multiplyExact(count, shape.imageSize())];
+    byte[] pixels = new byte[Math.multiplyExact(count, shape.sampleSize())];
     new SplitMix64(0).nextBytes(pixels);
     int[] labels = new int[count];
     Arrays.setAll(labels, i -> i % architecture.classes());

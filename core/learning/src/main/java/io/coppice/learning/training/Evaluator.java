@@ -14,10 +14,10 @@ import java.util.stream.IntStream;
 /** Measures answers and loss of a model under a mask. Not thread-safe. */
 public final class Evaluator implements AutoCloseable {
 
-  private static final int MOST_SAMPLES = 100;
+  private static final int MAX_SAMPLES = 100;
 
   /** Larger batches are no faster, and deep networks on large images would take gigabytes. */
-  private static final long MOST_ACTIVATION_BYTES = 64L << 20;
+  private static final long MAX_ACTIVATION_BYTES = 64L << 20;
 
   /** Networks compute multiples of this many samples, or one. */
   private static final int SAMPLE_GROUP = 4;
@@ -28,7 +28,7 @@ public final class Evaluator implements AutoCloseable {
   private List<Double> offsets = List.of();
 
   public Evaluator(Architecture architecture, Loss loss) {
-    this(architecture, loss, MOST_SAMPLES);
+    this(architecture, loss, MAX_SAMPLES);
   }
 
   /**
@@ -50,9 +50,9 @@ public final class Evaluator implements AutoCloseable {
 
   /** Samples per batch such that its activations stay within the bound, at least 1. */
   public static int batchSize(LayerStack stack) {
-    long bounded = MOST_ACTIVATION_BYTES / (Float.BYTES * stack.activations());
-    return bounded >= MOST_SAMPLES
-        ? MOST_SAMPLES
+    long bounded = MAX_ACTIVATION_BYTES / (Float.BYTES * stack.activations());
+    return bounded >= MAX_SAMPLES
+        ? MAX_SAMPLES
         : (int) Math.max(1, bounded / SAMPLE_GROUP * SAMPLE_GROUP);
   }
 

@@ -2,6 +2,7 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.Collect;
 import io.coppice.learning.engine.KernelPolicy;
@@ -13,7 +14,6 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.MaskDecision;
-import io.coppice.common.random.SplitMix64;
 import java.util.Arrays;
 import java.util.OptionalDouble;
 import java.util.concurrent.CancellationException;

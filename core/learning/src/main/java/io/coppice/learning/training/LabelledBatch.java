@@ -93,11 +93,11 @@ final class LabelledBatch {
 
   private void take(Dataset data, int[] indices, int from, int count) {
     samples = count;
-    int imageSize = data.imageSize();
+    int sampleSize = data.sampleSize();
     for (int i = 0; i < count; i++) {
       int index = indices[from + i];
-      data.copySample(index, images, i * imageSize);
-      targets[i] = data.wanted(index);
+      data.copySample(index, images, i * sampleSize);
+      targets[i] = data.targetValue(index);
       weights[i] = data.weight(index);
     }
   }

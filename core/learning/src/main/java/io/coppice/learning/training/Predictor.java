@@ -93,7 +93,7 @@ public final class Predictor implements AutoCloseable {
   public void read(Dataset data, int from, int count) {
     checkFits(data, architecture);
     for (int i = 0; i < count; i++) {
-      data.copySample(from + i, images, i * data.imageSize());
+      data.copySample(from + i, images, i * data.sampleSize());
     }
     samples = count;
   }

@@ -20,9 +20,9 @@ public final class Scores {
   private static final int RESAMPLES = 400;
 
   /** The bootstrap is too sure of itself with fewer independent groups, or samples of a class. */
-  private static final int LEAST_GROUPS = 10;
+  private static final int MIN_GROUPS = 10;
 
-  private static final int LEAST_OF_CLASS = 5;
+  private static final int MIN_OF_CLASS = 5;
 
   /** A confidence interval of 95 %. */
   public record Interval(double low, double high) {}
@@ -88,7 +88,7 @@ public final class Scores {
     }
     MetricsCollector collector = MetricsCollector.of(samples.subset(chosen), network.classes());
     for (int sample : chosen) {
-      collector.add(outputs, sample * network.classes(), samples.wanted(sample));
+      collector.add(outputs, sample * network.classes(), samples.targetValue(sample));
     }
     return switch (collector.metrics()) {
       case NumberMetrics numbers -> numbers.r2().orElse(Double.NaN);
@@ -114,7 +114,7 @@ public final class Scores {
   public Optional<Interval> gain(float[] outputs, float[] baseline, IntPredicate chosen) {
     List<int[]> groups =
         Stream.of(samples.groups()).filter(group -> chosen.test(group[0])).toList();
-    int size = Math.max(1, groups.size() / LEAST_GROUPS);
+    int size = Math.max(1, groups.size() / MIN_GROUPS);
     return gain(
         outputs,
         baseline,
@@ -125,7 +125,7 @@ public final class Scores {
   }
 
   private Optional<Interval> gain(float[] outputs, float[] baseline, int[][] groups) {
-    if (groups.length < LEAST_GROUPS || lacksClass(groups)) {
+    if (groups.length < MIN_GROUPS || lacksClass(groups)) {
       return Optional.empty();
     }
     Random random = new Random(0);
@@ -154,6 +154,6 @@ public final class Scores {
   private boolean lacksClass(int[][] groups) {
     int[] all = Stream.of(groups).flatMapToInt(Arrays::stream).toArray();
     int second = IntStream.of(all).map(samples::label).sum();
-    return network.classes() == 2 && Math.min(second, all.length - second) < LEAST_OF_CLASS;
+    return network.classes() == 2 && Math.min(second, all.length - second) < MIN_OF_CLASS;
   }
 }

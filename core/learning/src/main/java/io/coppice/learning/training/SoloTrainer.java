@@ -28,7 +28,7 @@ public final class SoloTrainer {
   private static final int LONGEST_ON_IMAGES = 3_200;
 
   /** Few samples get 800 steps anyway. */
-  private static final int MOST_EPOCHS = 150;
+  private static final int MAX_EPOCHS = 150;
 
   /**
    * How to train.
@@ -76,7 +76,7 @@ public final class SoloTrainer {
     Trial best = trial(new Plan(SHORTEST, rate), train, heldOut);
     int longest =
         Math.clamp(
-            (long) MOST_EPOCHS * train.size() / BATCH,
+            (long) MAX_EPOCHS * train.size() / BATCH,
             16 * SHORTEST,
             train.height() > 1 ? LONGEST_ON_IMAGES : LONGEST);
     Trial last = best;

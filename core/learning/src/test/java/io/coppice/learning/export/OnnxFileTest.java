@@ -292,7 +292,7 @@ class OnnxFileTest {
             0.05,
             Optional.empty(),
             Optional.empty());
-    Dataset inputs = Datasets.open(table, Split.TRAIN).fit(data);
+    Dataset inputs = Datasets.open(table, Split.TRAIN).preprocess(data);
     TrainedModel plain = TestModels.of(new Architecture("mlp", data.inputs(), 1, window, 2), 3);
     TrainedModel model =
         new TrainedModel(
@@ -311,9 +311,9 @@ class OnnxFileTest {
     try (Network network =
             Network.forInference(model.architecture().stack(), inputs.size(), KernelPolicy.USUAL);
         OrtSession session = RUNTIME.createSession(file.toString())) {
-      float[] samples = new float[inputs.size() * inputs.imageSize()];
+      float[] samples = new float[inputs.size() * inputs.sampleSize()];
       for (int i = 0; i < inputs.size(); i++) {
-        inputs.copySample(i, samples, i * inputs.imageSize());
+        inputs.copySample(i, samples, i * inputs.sampleSize());
       }
       network.load(model.parameters(), model.mask());
       network.infer(samples, logits);

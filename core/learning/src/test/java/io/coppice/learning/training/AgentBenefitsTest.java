@@ -74,7 +74,7 @@ class AgentBenefitsTest {
     }
 
     private static Dataset withSwappedLabels(Dataset data) {
-      float[][] images = new float[data.size()][data.imageSize()];
+      float[][] images = new float[data.size()][data.sampleSize()];
       int[] labels = new int[data.size()];
       for (int i = 0; i < labels.length; i++) {
         data.copySample(i, images[i], 0);

@@ -68,8 +68,8 @@ class ClippedGradientSumTest {
     Random random = new Random(name.hashCode());
     Dataset.Shape shape =
         new Dataset.Shape(network.channels(), network.height(), network.width(), 2);
-    float[][] images = new float[SIZES.length][shape.imageSize()];
-    for (int i = 0; i < images.length * shape.imageSize(); i++) {
+    float[][] images = new float[SIZES.length][shape.sampleSize()];
+    for (int i = 0; i < images.length * shape.sampleSize(); i++) {
       images[i % images.length][i / images.length] =
           SIZES[i % images.length] * (float) random.nextGaussian();
     }

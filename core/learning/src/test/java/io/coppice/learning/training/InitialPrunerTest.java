@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
@@ -11,7 +12,6 @@ import io.coppice.learning.nn.InitialParameters;
 import io.coppice.learning.nn.Loss;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.MaskDecision;
-import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -145,7 +145,7 @@ class InitialPrunerTest {
     Dataset blank =
         Dataset.ofBytes(
             data.shape(),
-            new byte[40 * data.imageSize()],
+            new byte[40 * data.sampleSize()],
             IntStream.range(0, 40).map(i -> i % 4 / 3).toArray());
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
 

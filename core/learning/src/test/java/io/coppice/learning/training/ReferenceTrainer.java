@@ -30,15 +30,15 @@ final class ReferenceTrainer {
     }
     double[] sum = new double[w.length];
     for (int s = 0; s < steps; s++) {
-      double[] images = new double[batch * data.imageSize()];
+      double[] images = new double[batch * data.sampleSize()];
       float[] labels = new float[batch];
-      float[] image = new float[data.imageSize()];
+      float[] image = new float[data.sampleSize()];
       for (int b = 0; b < batch; b++) {
         data.copySample(indices[s * batch + b], image, 0);
         for (int k = 0; k < image.length; k++) {
           images[b * image.length + k] = image[k];
         }
-        labels[b] = data.wanted(indices[s * batch + b]);
+        labels[b] = data.targetValue(indices[s * batch + b]);
       }
       ReferenceNetwork network = new ReferenceNetwork(architecture.stack(), w);
       double[] exact = network.forward(images);

@@ -10,10 +10,10 @@ import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.run.RunDefinition;
-import io.coppice.run.RunModel;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialMask;
 import io.coppice.run.policy.Decider;
@@ -195,7 +195,7 @@ class AdaptationTest {
       }
     }
     int[] labels = IntStream.range(0, data.size()).map(data::label).toArray();
-    return run.fit(Dataset.ofFloats(new Dataset.Shape(1, side, side, 10), images, labels));
+    return run.preprocess(Dataset.ofFloats(new Dataset.Shape(1, side, side, 10), images, labels));
   }
 
   private static Dataset turned(Dataset data, int degrees) {

@@ -3,16 +3,16 @@ package io.coppice.run.algorithm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
+import io.coppice.planner.RunDraft;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.TestRecords;
-import io.coppice.planner.RunDraft;
 import io.coppice.schemas.Regrow;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;

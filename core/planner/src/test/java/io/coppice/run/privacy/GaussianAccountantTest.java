@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.RunDraft;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
@@ -102,7 +102,7 @@ class GaussianAccountantTest {
   void whoOverlooksEpsilonStaysAway() {
     TrainingRun run = run("privacy.epsilon=8").definition();
     run.getPrivacy().setEpsilon(null);
-    assertThat(Rules.refusal(run).orElseThrow()).contains("it must be at least 50");
+    assertThat(DefinitionValidator.refusal(run).orElseThrow()).contains("it must be at least 50");
   }
 
   @ParameterizedTest

@@ -10,8 +10,8 @@ import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.RunDraft;
 import io.coppice.run.relay.CachedFile;
-import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
@@ -54,7 +54,7 @@ class KnownNetworkTest {
     TrainingRun run = privateRun(makers.path());
 
     assertThat(KnownNetwork.isIn(run)).isTrue();
-    assertThat(Rules.refusal(run)).isEmpty();
+    assertThat(DefinitionValidator.refusal(run)).isEmpty();
   }
 
   @Test

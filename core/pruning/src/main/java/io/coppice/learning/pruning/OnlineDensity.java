@@ -18,9 +18,9 @@ import java.util.random.RandomGenerator;
  */
 public final class OnlineDensity {
 
-  private static final double LEAST = 0.002;
+  private static final double MIN = 0.002;
   private static final double FIRST_AUXILIARY = 0.9;
-  private static final double LEAST_AUXILIARY = 0.1;
+  private static final double MIN_AUXILIARY = 0.1;
   private static final int PATIENCE = 10;
   private static final int WINDOW = 20;
   private static final double MARGIN = 1.5;
@@ -85,7 +85,7 @@ public final class OnlineDensity {
   public OnlineDensity(int weights) {
     checkArgument(
         weights >= 2, "Controlling the number of weights needs at least 2, not %d.", weights);
-    leastEver = (int) Math.max(2, Math.rint(weights * LEAST));
+    leastEver = (int) Math.max(2, Math.rint(weights * MIN));
     mostEver = weights;
     least = leastEver;
     most = mostEver;
@@ -129,8 +129,8 @@ public final class OnlineDensity {
     Outcome outcome = move(observation, random);
     k = Math.clamp(k, least, most);
     auxiliary = round(k - step / 2, random);
-    if (auxiliary < LEAST_AUXILIARY * least) {
-      auxiliary = (int) Math.ceil(LEAST_AUXILIARY * least);
+    if (auxiliary < MIN_AUXILIARY * least) {
+      auxiliary = (int) Math.ceil(MIN_AUXILIARY * least);
     }
     auxiliary = Math.min(auxiliary, k - 1);
     if (outcome != Outcome.WAITED) {

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
-import io.coppice.common.random.SplitMix64;
 import java.util.List;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.pruning.OnlineDensity.Observation;
 import io.coppice.learning.pruning.OnlineDensity.Outcome;
-import io.coppice.common.random.SplitMix64;
 import java.util.random.RandomGenerator;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;

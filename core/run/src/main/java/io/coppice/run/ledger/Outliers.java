@@ -19,10 +19,10 @@ import java.util.stream.IntStream;
 public final class Outliers {
 
   /** With fewer updates, nobody knows which one is unusual. */
-  private static final int LEAST_COMPARED = 3;
+  private static final int MIN_COMPARED = 3;
 
   /** An update may be this many times as long as the median. */
-  private static final double MOST_OF_MEDIAN = 10;
+  private static final double MAX_OF_MEDIAN = 10;
 
   private Outliers() {}
 
@@ -57,11 +57,11 @@ public final class Outliers {
    */
   public static SortedMap<String, String> of(Map<String, Double> norms, UpdateLimits limits) {
     SortedMap<String, String> found = new TreeMap<>();
-    if (norms.size() < LEAST_COMPARED) {
+    if (norms.size() < MIN_COMPARED) {
       return found;
     }
     double median = median(norms.values());
-    double most = Math.max(MOST_OF_MEDIAN * median, limits.harmlessNorm());
+    double most = Math.max(MAX_OF_MEDIAN * median, limits.harmlessNorm());
     String reason =
         "The update is too large: its norm is %.3g, and at most %.3g is allowed; the median of"
             + " this round is %.3g.";

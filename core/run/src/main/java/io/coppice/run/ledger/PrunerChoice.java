@@ -17,7 +17,7 @@ import java.util.Map;
 public record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
 
   /** Trying an agent takes time. After this many slow ones, the others are probably no faster. */
-  private static final int MOST_TRIES = 4;
+  private static final int MAX_TRIES = 4;
 
   /**
    * @param profile null if the agent has not measured itself
@@ -53,7 +53,7 @@ public record PrunerChoice(RunDefinition run, Map<String, CostProfile> speeds) {
    */
   public String choose(List<String> turns) {
     long tries = turns.stream().filter(id -> isTooSlow(id) && Double.isFinite(seconds(id))).count();
-    double unknown = tries < MOST_TRIES ? 0 : Double.MAX_VALUE;
+    double unknown = tries < MAX_TRIES ? 0 : Double.MAX_VALUE;
     return Collections.min(
         turns,
         Comparator.comparingDouble(

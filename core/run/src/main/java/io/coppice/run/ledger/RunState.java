@@ -8,13 +8,13 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.UpdateShape;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.RunKeys;
-import io.coppice.schemas.Digests;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.KeeperKeys;
@@ -90,7 +90,7 @@ public final class RunState {
   private static final ByteBuffer NONE = ByteBuffer.allocate(0);
 
   /** A private run ends after this many rounds in a row whose sum was out of range. */
-  private static final int MOST_VOID_ROUNDS = 3;
+  private static final int MAX_VOID_ROUNDS = 3;
 
   private final RunDefinition run;
   private final RunProgress progress;
@@ -198,7 +198,7 @@ public final class RunState {
 
   /** Whether a private run has ended because too many sums in a row were out of range. */
   public boolean isVoid() {
-    return progress.getVoidRounds() >= MOST_VOID_ROUNDS;
+    return progress.getVoidRounds() >= MAX_VOID_ROUNDS;
   }
 
   /** The round that was closed last; the one before the first if none was. */

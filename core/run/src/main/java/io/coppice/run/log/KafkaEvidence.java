@@ -1,8 +1,8 @@
 package io.coppice.run.log;
 
+import io.coppice.common.Failures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
@@ -28,7 +28,7 @@ public final class KafkaEvidence implements EvidenceSource {
   /** Kafka's client alone would wait forever for a silent broker. */
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-  private final Log log;
+  private final EventLog log;
   private final List<RunDefinition> runs;
   private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
 
@@ -38,11 +38,11 @@ public final class KafkaEvidence implements EvidenceSource {
   private final Connection common;
 
   /** All runs. Every cursor has its own connection, so threads may use different ones. */
-  public KafkaEvidence(Log log) {
+  public KafkaEvidence(EventLog log) {
     this(log, log.runs(), false);
   }
 
-  private KafkaEvidence(Log log, List<RunDefinition> runs, boolean isShared) {
+  private KafkaEvidence(EventLog log, List<RunDefinition> runs, boolean isShared) {
     this.log = log;
     this.runs = runs;
     this.isShared = isShared;
@@ -57,7 +57,7 @@ public final class KafkaEvidence implements EvidenceSource {
    * A run that continues. A cursor at its end finds newer records after a {@link #refresh}. All
    * cursors share one connection, so only one thread may use them at a time.
    */
-  public static KafkaEvidence live(Log log, RunDefinition run) {
+  public static KafkaEvidence live(EventLog log, RunDefinition run) {
     return new KafkaEvidence(log, List.of(run), true);
   }
 

@@ -6,7 +6,7 @@ import io.coppice.run.ledger.OutOfOrderException;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.IgnoredRecord.Reason;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.LogSerdes;
@@ -163,7 +163,7 @@ public final class RunRecords {
 
   private static RunDefinition followed(Entry entry, LogSerdes serdes) throws UnfitRecordException {
     TrainingRun run = decode(entry, serdes.runs);
-    Optional<String> fault = Rules.fault(run);
+    Optional<String> fault = DefinitionValidator.fault(run);
     if (fault.isPresent()) {
       throw new UnfitRecordException(Reason.MALFORMED, "%s", fault.get());
     }

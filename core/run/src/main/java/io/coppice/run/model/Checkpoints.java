@@ -3,8 +3,8 @@ package io.coppice.run.model;
 import io.coppice.learning.encoding.Encoding;
 import io.coppice.learning.model.Shards;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.RunRecords;
 import io.coppice.schemas.CheckpointShard;
@@ -68,18 +68,18 @@ public final class Checkpoints {
    * The newest complete checkpoint in the log now; empty if there is none. Logs a warning for
    * invalid records.
    */
-  public static Optional<Checkpoint> newest(Log log, RunDefinition run) {
+  public static Optional<Checkpoint> newest(EventLog log, RunDefinition run) {
     return newest(log, run, Topic.CHECKPOINTS);
   }
 
   /** The newest complete checkpoint in one of the topics that have any. */
-  static Optional<Checkpoint> newest(Log log, RunDefinition run, Topic topic) {
+  static Optional<Checkpoint> newest(EventLog log, RunDefinition run, Topic topic) {
     Collector found = new Collector();
     try (LogReader reader = new LogReader(log.cluster(), run.id())) {
       RunRecords records =
           new RunRecords(log.serdes(), run, reader.partitions(Topic.AGGREGATES), new IgnoredLog());
       reader.followSince(List.of(topic), run.searchedSince());
-      Log.readToEnd(
+      EventLog.readToEnd(
           reader,
           entry -> {
             if (LogKeys.isOfRun(entry.key(), run.id())) {

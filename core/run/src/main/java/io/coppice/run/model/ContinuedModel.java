@@ -2,6 +2,7 @@ package io.coppice.run.model;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.OnnxNetwork;
@@ -13,7 +14,6 @@ import io.coppice.run.RunModel;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Setting;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;

@@ -3,9 +3,9 @@ package io.coppice.run.model;
 import io.coppice.learning.model.Mask;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.StartMask;
@@ -23,7 +23,7 @@ public final class InitialMask {
    * @param parameters the initial model: all parameters in layout order
    * @throws IllegalStateException if the log lacks the mask that the definition names
    */
-  public static Mask of(Log log, RunDefinition run, float[] parameters) {
+  public static Mask of(EventLog log, RunDefinition run, float[] parameters) {
     return of(
         run,
         parameters,

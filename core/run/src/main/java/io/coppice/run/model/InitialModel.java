@@ -3,8 +3,8 @@ package io.coppice.run.model;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.Log;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
 import java.util.Collections;
@@ -24,7 +24,7 @@ public final class InitialModel {
    *
    * @throws IllegalStateException if the log lacks them
    */
-  public static float[] of(Log log, RunDefinition run) {
+  public static float[] of(EventLog log, RunDefinition run) {
     return run.definition().getModel() == null
         ? run.initialParameters()
         : checked(run, Checkpoints.newest(log, run, Topic.MODELS));

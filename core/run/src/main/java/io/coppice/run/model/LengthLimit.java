@@ -19,13 +19,13 @@ import java.util.Optional;
 final class LengthLimit {
 
   /** Times the usual length. Honest sums jump by up to three, when a network begins to learn. */
-  private static final double MOST = 5;
+  private static final double MAX = 5;
 
   /** The usual length shrinks slowly, because one short sum says little about the next. */
   private static final double FADING = 0.8;
 
   /** Late in a run, one hard sample multiplies a tiny sum. Such sums do no harm. */
-  private static final double LEAST_GRADIENT = 0.1;
+  private static final double MIN_GRADIENT = 0.1;
 
   /** Times the first length. Three jumps just below the limit exceed it. */
   private static final double SUSPICIOUS_GROWTH = 30;
@@ -59,11 +59,11 @@ final class LengthLimit {
     LocalTraining training = run.definition().getTraining();
     double path = training.getLearningRate() * training.getLocalSteps();
     double first = training.getLongSums() == LongSums.SKIP ? path : length;
-    double expected = usual == 0 ? first : Math.max(usual, LEAST_GRADIENT * path);
-    boolean skips = length > MOST * expected;
+    double expected = usual == 0 ? first : Math.max(usual, MIN_GRADIENT * path);
+    boolean skips = length > MAX * expected;
     usual = (float) (skips ? 2 * expected : Math.max(length, FADING * usual));
     if (!skips && length > 0) {
-      watchGrowth(round, Math.max(length, LEAST_GRADIENT * path));
+      watchGrowth(round, Math.max(length, MIN_GRADIENT * path));
     }
     if (run.newMaskAfter(round)) {
       usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;

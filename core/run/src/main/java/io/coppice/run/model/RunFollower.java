@@ -3,9 +3,9 @@ package io.coppice.run.model;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.ledger.RunState;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
 import io.coppice.run.log.IgnoredRecord;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
@@ -65,7 +65,7 @@ public final class RunFollower implements AutoCloseable {
     INITIAL_MODEL
   }
 
-  private final Log log;
+  private final EventLog log;
   private final RunDefinition run;
   private final IgnoredLog ignored;
   private final RunRecords records;
@@ -85,7 +85,7 @@ public final class RunFollower implements AutoCloseable {
    * Follows from the newest checkpoint. A run that only sums is followed from its start, because
    * its checkpoint is larger than all its aggregates.
    */
-  public RunFollower(Log log, RunDefinition run, FoldDetail detail, Listener listener) {
+  public RunFollower(EventLog log, RunDefinition run, FoldDetail detail, Listener listener) {
     this(
         log,
         run,
@@ -95,7 +95,7 @@ public final class RunFollower implements AutoCloseable {
   }
 
   public RunFollower(
-      Log log, RunDefinition run, FoldDetail detail, Start start, Listener listener) {
+      EventLog log, RunDefinition run, FoldDetail detail, Start start, Listener listener) {
     this(log, run, detail, start, Integer.MAX_VALUE, listener);
   }
 
@@ -103,7 +103,7 @@ public final class RunFollower implements AutoCloseable {
    * @param lastRound the fold ends after this round, and no more aggregates are read
    */
   RunFollower(
-      Log log,
+      EventLog log,
       RunDefinition run,
       FoldDetail detail,
       Start start,

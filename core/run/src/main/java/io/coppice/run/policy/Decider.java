@@ -18,5 +18,5 @@ public interface Decider {
    *
    * @throws IllegalStateException if the round does not allow a decision
    */
-  Decision decide(RoundOutcome round);
+  PruningDecision decide(RoundOutcome round);
 }

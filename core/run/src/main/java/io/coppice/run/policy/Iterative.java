@@ -52,7 +52,7 @@ public final class Iterative implements MaskPolicy {
     return this::decide;
   }
 
-  private Decision decide(RoundOutcome round) {
+  private PruningDecision decide(RoundOutcome round) {
     DecisionRounds rounds = round.run().decisions();
     TrainingRun run = round.run().definition();
     double density =
@@ -60,7 +60,7 @@ public final class Iterative implements MaskPolicy {
     double rate = IterativePruning.rate(density, rounds.count());
     Mask mask = MagnitudePruning.prune(round.mask(), round.parameters(), rate);
     double pruning = 1 + (round.round() - rounds.first()) / rounds.every();
-    return new Decision(
+    return new PruningDecision(
         mask, rate, 0, 0, "pruned", Map.of("pruning", pruning), OptionalDouble.empty());
   }
 }

@@ -2,11 +2,11 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.learning.pruning.MagnitudePruning;
 import io.coppice.learning.pruning.OnlineDensity;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
@@ -85,7 +85,7 @@ public final class Online implements MaskPolicy {
     }
 
     @Override
-    public Decision decide(RoundOutcome round) {
+    public PruningDecision decide(RoundOutcome round) {
       Map<String, Double> figures = new TreeMap<>();
       Mask mask = round.mask();
       String reason = "no_probe";
@@ -105,7 +105,9 @@ public final class Online implements MaskPolicy {
       }
       figures.put("k", (double) density.k());
       figures.put("kAux", (double) density.auxiliary());
-      return Decision.of(mask, reason).with(figures).withProbe(density.auxiliary() / weights);
+      return PruningDecision.of(mask, reason)
+          .with(figures)
+          .withProbe(density.auxiliary() / weights);
     }
 
     /**

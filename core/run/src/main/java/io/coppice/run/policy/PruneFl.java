@@ -80,7 +80,7 @@ public final class PruneFl implements MaskPolicy {
     return PruneFl::decide;
   }
 
-  private static Decision decide(RoundOutcome round) {
+  private static PruningDecision decide(RoundOutcome round) {
     TrainingRun run = round.run().definition();
     PruningPolicy policy = run.getPruning();
     double decrease =
@@ -90,7 +90,7 @@ public final class PruneFl implements MaskPolicy {
     MaskDecision.Result result =
         MaskDecision.decide(
             round.mask(), round.parameters(), round.upload(), round.cost(), decrease, bound);
-    return new Decision(
+    return new PruningDecision(
         result.mask(),
         decrease,
         result.objectiveBefore(),

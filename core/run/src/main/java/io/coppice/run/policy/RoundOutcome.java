@@ -33,7 +33,7 @@ public record RoundOutcome(
    *
    * @param previous loss of the model before the last round
    * @param current loss of the model before this round
-   * @param smaller loss of that model with fewer weights ({@link Decision#probeDensity})
+   * @param smaller loss of that model with fewer weights ({@link PruningDecision#probeDensity})
    */
   public record Probe(double previous, double current, double smaller) {}
 }

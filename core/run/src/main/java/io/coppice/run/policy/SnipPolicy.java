@@ -40,8 +40,8 @@ public final class SnipPolicy implements MaskPolicy {
     return this::decide;
   }
 
-  private Decision decide(RoundOutcome round) {
-    return Decision.of(
+  private PruningDecision decide(RoundOutcome round) {
+    return PruningDecision.of(
         Snip.decide(
             round.run().layout(),
             round.before(),

@@ -56,6 +56,6 @@ public final class Surgeon implements MaskPolicy {
 
   @Override
   public Decider begin(RunDefinition run) {
-    return round -> Decision.of(initialMask(run, round.parameters()), "pruned");
+    return round -> PruningDecision.of(initialMask(run, round.parameters()), "pruned");
   }
 }

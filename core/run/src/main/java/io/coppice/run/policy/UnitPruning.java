@@ -34,7 +34,7 @@ public final class UnitPruning implements MaskPolicy {
   public static final int DECISIONS = 6;
 
   /** Shortest run in which each decision gets a round of its own. */
-  public static final int LEAST_ROUNDS = 8;
+  public static final int MIN_ROUNDS = 8;
 
   /** Largest share of a layer's units that one decision cuts. */
   private static final double MAX_DECREASE = 0.5;
@@ -43,7 +43,7 @@ public final class UnitPruning implements MaskPolicy {
    * While a network has learnt nothing, it only finds out how frequent the classes are: the biases
    * of its last layer change as much as that layer's weights. Later they change far less.
    */
-  private static final double MOST_OF_BIASES = 0.05;
+  private static final double MAX_OF_BIASES = 0.05;
 
   /** What a weight costs besides its multiplications, because files should shrink as well. */
   private static final int MEMORY_COST = 10;
@@ -73,9 +73,9 @@ public final class UnitPruning implements MaskPolicy {
             + " model five times cheaper.",
         target == null ? "none" : target);
     checkArgument(
-        run.getRounds() >= LEAST_ROUNDS,
+        run.getRounds() >= MIN_ROUNDS,
         "Policy units cuts in several steps, so the run needs at least %d rounds, not %d.",
-        LEAST_ROUNDS,
+        MIN_ROUNDS,
         run.getRounds());
     checkArgument(
         ImportedNetwork.isComputable(run),
@@ -103,7 +103,7 @@ public final class UnitPruning implements MaskPolicy {
     int rounds = run.getRounds();
     int first = rounds / 5;
     int every = Math.max(1, rounds / 20);
-    int latest = Math.min(rounds / 2, rounds - LEAST_ROUNDS + 1);
+    int latest = Math.min(rounds / 2, rounds - MIN_ROUNDS + 1);
     int waits = Math.max(0, (latest - first) / every);
     return new DecisionSchedule(
         first, every, first + (waits + DECISIONS - 1) * every, DecisionUpload.NOTHING);
@@ -189,11 +189,11 @@ public final class UnitPruning implements MaskPolicy {
     }
 
     @Override
-    public Decision decide(RoundOutcome round) {
+    public PruningDecision decide(RoundOutcome round) {
       DecisionRounds rounds = run.decisions();
       int left = 1 + (rounds.last() - round.round()) / rounds.every();
       if (decisions == 0 && left > DECISIONS && !learns(round)) {
-        return Decision.of(round.mask(), "waited");
+        return PruningDecision.of(round.mask(), "waited");
       }
       int all = Math.min(rounds.count(), DECISIONS);
       decisions = Math.min(decisions + 1, all);
@@ -212,7 +212,8 @@ public final class UnitPruning implements MaskPolicy {
               MAX_DECREASE,
               bound * fullCost,
               continues ? target * fullCost : 0);
-      return Decision.of(masks.mask(result.active()), result.reachesBound() ? "bound" : "exhausted")
+      return PruningDecision.of(
+              masks.mask(result.active()), result.reachesBound() ? "bound" : "exhausted")
           .with(
               Map.of(
                   "bound",
@@ -226,7 +227,7 @@ public final class UnitPruning implements MaskPolicy {
     private boolean learns(RoundOutcome round) {
       String last = run.architecture().stack().parameterised().getLast().layer().name();
       return squaredChange(round, last, ParameterTensor.Role.BIAS)
-          < MOST_OF_BIASES * squaredChange(round, last, ParameterTensor.Role.WEIGHT);
+          < MAX_OF_BIASES * squaredChange(round, last, ParameterTensor.Role.WEIGHT);
     }
 
     private double squaredChange(RoundOutcome round, String layer, ParameterTensor.Role role) {

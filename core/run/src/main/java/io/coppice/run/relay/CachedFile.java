@@ -1,7 +1,7 @@
 package io.coppice.run.relay;
 
-import io.coppice.schemas.Digests;
 import io.coppice.run.user.UserError;
+import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
@@ -33,7 +33,7 @@ import javax.net.ssl.SSLHandshakeException;
  */
 public record CachedFile(URI address, String sha256, Map<String, String> environment) {
 
-  private static final int MOST_BYTES = 16 << 20;
+  private static final int MAX_BYTES = 16 << 20;
   private static final Duration FIRST_BYTE = Duration.ofSeconds(20);
   private static final Duration LAST_BYTE = Duration.ofMinutes(5);
 
@@ -63,7 +63,7 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
   /** The content from a local file; empty if that cannot be read, or has other bytes. */
   public Optional<byte[]> readCopy(Path copy) {
     try (InputStream in = Files.newInputStream(copy)) {
-      return Optional.of(in.readNBytes(MOST_BYTES)).filter(this::isRight);
+      return Optional.of(in.readNBytes(MAX_BYTES)).filter(this::isRight);
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -123,7 +123,7 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
     HttpClient client = builder.build();
     try {
       return client
-          .sendAsync(request.build(), BodyHandlers.limiting(BodyHandlers.ofByteArray(), MOST_BYTES))
+          .sendAsync(request.build(), BodyHandlers.limiting(BodyHandlers.ofByteArray(), MAX_BYTES))
           .get(LAST_BYTE.toSeconds(), TimeUnit.SECONDS);
     } finally {
       client.shutdownNow();

@@ -138,7 +138,7 @@ final class Downloads {
     long bytes = 0;
     for (Named named : missing) {
       boolean resumes = !at.isEmpty() && values.get(named.digest()).length > 0;
-      if (resumes || bytes > Wire.PART_BYTES || at.size() == Wire.MOST_VALUES) {
+      if (resumes || bytes > Wire.PART_BYTES || at.size() == Wire.MAX_VALUES) {
         break;
       }
       at.add(named.place() + "@" + named.offset());

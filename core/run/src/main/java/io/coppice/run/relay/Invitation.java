@@ -2,12 +2,12 @@ package io.coppice.run.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.WholeFile;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrustedKey;
-import io.coppice.common.WholeFile;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.IOException;
 import java.io.Reader;

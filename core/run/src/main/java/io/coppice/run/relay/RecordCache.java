@@ -23,7 +23,7 @@ final class RecordCache {
   /** Beside the partner's key. */
   static final String DIRECTORY = "record-cache";
 
-  static final long MOST_BYTES = 1_000_000_000;
+  static final long MAX_BYTES = 1_000_000_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(RecordCache.class);
   private static final int BLOCK = 4096;

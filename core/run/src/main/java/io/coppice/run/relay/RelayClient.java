@@ -55,7 +55,7 @@ public final class RelayClient {
   private static final Duration LONGEST_SILENCE = Duration.ofMinutes(1);
 
   private static final Duration CONNECTION = Duration.ofSeconds(10);
-  private static final int MOST_LOGINS = 5;
+  private static final int MAX_LOGINS = 5;
 
   static {
     Proxy.allowPasswords();
@@ -209,7 +209,7 @@ public final class RelayClient {
     if (token == null || token.equals(expired)) {
       Answer answer = tryLogin();
       // A challenge counts once, so a login whose answer was lost needs a new one.
-      for (int tries = 1; tries < MOST_LOGINS && answer.wantsLogin(); tries++) {
+      for (int tries = 1; tries < MAX_LOGINS && answer.wantsLogin(); tries++) {
         answer = tryLogin();
       }
       token = new String(accepted(answer), UTF_8);

@@ -59,7 +59,7 @@ final class RelaySink implements RecordSink {
   private BooleanSupplier stopped;
 
   /** Follows the link. */
-  private int partBytes = 2 * Wire.LEAST_PART_BYTES;
+  private int partBytes = 2 * Wire.MIN_PART_BYTES;
 
   RelaySink(RelayTransport relay) {
     this.relay = relay;
@@ -165,7 +165,7 @@ final class RelaySink implements RecordSink {
       if (stopped.getAsBoolean()) {
         throw new CancellationException("The upload was stopped.");
       }
-      int least = Math.clamp(2 * bytes / Wire.MOST_PARTS, Wire.LEAST_PART_BYTES, Wire.PART_BYTES);
+      int least = Math.clamp(2 * bytes / Wire.MAX_PARTS, Wire.MIN_PART_BYTES, Wire.PART_BYTES);
       partBytes = Math.max(least, body == null ? partBytes : body.length / 4);
       body = unsent((int) Math.min(partBytes, bytes - sent));
       start = System.nanoTime();

@@ -52,7 +52,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     this.client = new RelayClient(member, line -> reconnection.accept(line));
     this.cache =
         new RecordCache(
-            member.keyFile().resolveSibling(RecordCache.DIRECTORY), RecordCache.MOST_BYTES);
+            member.keyFile().resolveSibling(RecordCache.DIRECTORY), RecordCache.MAX_BYTES);
   }
 
   public static RelayTransport of(ClusterConfig cluster) {

@@ -33,16 +33,16 @@ public final class Wire {
   public static final int PART_BYTES = 900 << 10;
 
   /** Below this, headers and round trips cost more than a broken part. */
-  public static final int LEAST_PART_BYTES = 8 << 10;
+  public static final int MIN_PART_BYTES = 8 << 10;
 
   /** Of a transaction. */
-  public static final int MOST_PARTS = 10_000;
+  public static final int MAX_PARTS = 10_000;
 
   /** The relay answers sooner if there are records. Some proxies cut connections after 30 s. */
   public static final int LONGEST_WAIT_SECONDS = 20;
 
   /** Of a transaction. Tiny records take many times their bytes in memory. */
-  private static final int MOST_RECORDS = 200_000;
+  private static final int MAX_RECORDS = 200_000;
 
   private static final int LONGEST_KEY = 1 << 10;
 
@@ -55,7 +55,7 @@ public final class Wire {
   static final int LONGEST_INLINE = 1 << 10;
 
   /** Values that one request may ask for. */
-  public static final int MOST_VALUES = 200;
+  public static final int MAX_VALUES = 200;
 
   /** The input is not what a client or relay sends. */
   public static final class FormatException extends IllegalArgumentException {
@@ -211,9 +211,9 @@ public final class Wire {
           throw new FormatException("A record needs a key and a value.", null);
         }
         records.add(new Written(place, new String(key, UTF_8), value));
-        if (records.size() > MOST_RECORDS) {
+        if (records.size() > MAX_RECORDS) {
           throw new FormatException(
-              "A transaction must have at most " + MOST_RECORDS + " records.", null);
+              "A transaction must have at most " + MAX_RECORDS + " records.", null);
         }
       }
       return records;

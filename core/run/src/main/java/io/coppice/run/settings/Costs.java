@@ -18,8 +18,8 @@ final class Costs {
   private static final String MEASURED = "measured";
   private static final String FILE = "file:";
 
-  static final Kind KIND =
-      Kind.custom(
+  static final SettingType KIND =
+      SettingType.custom(
               "paper, paper:femnist, paper:celeba, paper:cifar10, paper:imagenet100, file:PATH,"
                   + " measured, or measured:QUANTILE with a quantile above 0 and at most 1",
               Costs::read,

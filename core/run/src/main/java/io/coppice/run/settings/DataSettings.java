@@ -101,8 +101,8 @@ final class DataSettings {
   }
 
   private static Setting of(String key, String words, String byDefault, String about) {
-    Kind kind =
-        Kind.custom(
+    SettingType kind =
+        SettingType.custom(
             words,
             (text, run) -> {
               throw new IllegalStateException("DataSpec reads " + key + ".");
@@ -117,7 +117,7 @@ final class DataSettings {
           String.join(", ", names.stream().map(String::valueOf).toList());
       case List<?> few when few.size() <= 3 && few.getFirst() instanceof Number -> few.toString();
       case List<?> many -> many.size() + " values";
-      case Enum<?> choice -> Kind.word(choice);
+      case Enum<?> choice -> SettingType.word(choice);
       default -> String.valueOf(value).replaceFirst("\\.0$", "");
     };
   }

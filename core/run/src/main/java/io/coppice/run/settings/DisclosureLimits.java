@@ -24,10 +24,10 @@ public final class DisclosureLimits {
    * Samples that an agent must have, and use in a round. From sums of single samples, every image
    * could be recovered; from this many, none.
    */
-  public static final int LEAST_SAMPLES = 50;
+  public static final int MIN_SAMPLES = 50;
 
   /** Largest ratio of two class shares. Weights are its root, so a sample may count tenfold. */
-  public static final double MOST_UNEVEN = 100;
+  public static final double MAX_UNEVEN = 100;
 
   /** Partners differ, but the means of their data are rarely so far apart. */
   private static final int FAR_DEVIATIONS = 6;
@@ -36,7 +36,7 @@ public final class DisclosureLimits {
    * Share of the inputs' squares that all samples have in common. At 0.4, a sum of 150 digits
    * showed two of them, at 0.7 eight, at 0.95 twenty.
    */
-  private static final double MOST_COMMON = 0.6;
+  private static final double MAX_COMMON = 0.6;
 
   /** Root of the inputs' mean square. At 3, a sum showed one digit, at 11 twenty-seven. */
   private static final double LARGEST_VALUE = 5;
@@ -52,7 +52,7 @@ public final class DisclosureLimits {
    * @param fitted the agent's data, as inputs of the network
    */
   public static Optional<String> scalingFault(Dataset fitted, TrainingRun run) {
-    float[] sample = new float[fitted.imageSize()];
+    float[] sample = new float[fitted.sampleSize()];
     double[] means = new double[sample.length];
     double[] squares = new double[sample.length];
     boolean[] isScaled = new boolean[sample.length]; // words are inputs of 0 and 1
@@ -79,8 +79,7 @@ public final class DisclosureLimits {
         columns.isEmpty()
             ? scaled.length
             : Math.min(scaled.length, columns.size() * fitted.width());
-    boolean areApart =
-        common <= MOST_COMMON * all && all <= numbers * LARGEST_VALUE * LARGEST_VALUE;
+    boolean areApart = common <= MAX_COMMON * all && all <= numbers * LARGEST_VALUE * LARGEST_VALUE;
     return farInput(means, fitted)
         .or(
             () ->

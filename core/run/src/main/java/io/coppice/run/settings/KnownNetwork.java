@@ -5,8 +5,8 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
-import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TensorDefinition;
 import io.coppice.schemas.TrainingRun;
@@ -26,7 +26,7 @@ public final class KnownNetwork {
       "3a64a7e1f3f1523651763eeb7ac9933c64961335643b3f9c45859462f08e1287";
 
   /** A definition may claim any number, and the head is built to compare it. */
-  private static final int MOST_CLASSES = 10_000;
+  private static final int MAX_CLASSES = 10_000;
 
   private static final int HEAD_TENSORS = 2;
 
@@ -49,7 +49,7 @@ public final class KnownNetwork {
     int classes = run.getArchitecture().getClasses();
     if (run.getModel() == null
         || !MobileNet.takes(input)
-        || classes > MOST_CLASSES
+        || classes > MAX_CLASSES
         || !LogData.read(run).scaling().isNone()) {
       return Optional.empty();
     }

@@ -23,8 +23,8 @@ import java.util.function.Function;
  */
 public final class ModelFile {
 
-  static final Kind KIND =
-      Kind.custom(
+  static final SettingType KIND =
+      SettingType.custom(
               "an ONNX file, or weights in an .npz file (docs/models.md)",
               (text, run) -> read(Path.of(text)),
               value -> ((ModelDefinition) value).getTensors().size() + " tensors")
@@ -61,8 +61,8 @@ public final class ModelFile {
   }
 
   /** A setting that must match the file, if there is one. */
-  static Kind asInFile(Kind kind, Function<TrainingRun, Optional<String>> inFile) {
-    return new Kind(
+  static SettingType asInFile(SettingType kind, Function<TrainingRun, Optional<String>> inFile) {
+    return new SettingType(
         kind.words(),
         (text, run) -> {
           Object value = kind.reader().apply(text, run);

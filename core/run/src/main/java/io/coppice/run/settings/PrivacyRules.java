@@ -100,14 +100,14 @@ record PrivacyRules(TrainingRun run, Problems problems) {
         names.size());
     List<String> keepers = privacy.getKeepers();
     problems.expect(
-        keepers.size() >= Rules.LEAST_KEEPERS
-            && keepers.size() <= Rules.MOST_KEEPERS
+        keepers.size() >= DefinitionValidator.MIN_KEEPERS
+            && keepers.size() <= DefinitionValidator.MAX_KEEPERS
             && keepers.equals(names.stream().filter(keepers::contains).toList()),
         "privacy.keepers",
         "privacy.keepers is %s; it must name %d to %d partners.",
         String.join(", ", keepers),
-        Rules.LEAST_KEEPERS,
-        Rules.MOST_KEEPERS);
+        DefinitionValidator.MIN_KEEPERS,
+        DefinitionValidator.MAX_KEEPERS);
   }
 
   private void vouchers(Privacy privacy) {

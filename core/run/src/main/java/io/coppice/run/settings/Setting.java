@@ -24,19 +24,19 @@ import org.apache.avro.generic.IndexedRecord;
 public record Setting(
     String key,
     String field,
-    Kind kind,
+    SettingType kind,
     String byDefault,
     Function<TrainingRun, String> fallback,
     String about,
     boolean isAlwaysShown) {
 
   /** A setting with a fixed default, whose field has the same name. */
-  static Setting of(String key, Kind kind, String byDefault, String about) {
+  static Setting of(String key, SettingType kind, String byDefault, String about) {
     return new Setting(key, camelCase(key), kind, byDefault, run -> byDefault, about, false);
   }
 
   /** A setting that has no value unless it is given. */
-  static Setting optional(String key, Kind kind, String byDefault, String about) {
+  static Setting optional(String key, SettingType kind, String byDefault, String about) {
     return of(key, kind, byDefault, about).otherwise(run -> null);
   }
 

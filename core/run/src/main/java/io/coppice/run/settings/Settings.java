@@ -1,11 +1,11 @@
 package io.coppice.run.settings;
 
-import static io.coppice.run.settings.Kind.atLeast;
-import static io.coppice.run.settings.Kind.choice;
-import static io.coppice.run.settings.Kind.custom;
-import static io.coppice.run.settings.Kind.duration;
-import static io.coppice.run.settings.Kind.number;
-import static io.coppice.run.settings.Kind.whole;
+import static io.coppice.run.settings.SettingType.atLeast;
+import static io.coppice.run.settings.SettingType.choice;
+import static io.coppice.run.settings.SettingType.custom;
+import static io.coppice.run.settings.SettingType.duration;
+import static io.coppice.run.settings.SettingType.number;
+import static io.coppice.run.settings.SettingType.whole;
 
 import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
@@ -41,12 +41,12 @@ import java.util.stream.Stream;
  */
 public final class Settings {
 
-  private static final Kind ABOVE_ZERO = number("a number above 0", x -> x > 0);
-  private static final Kind FRACTION =
+  private static final SettingType ABOVE_ZERO = number("a number above 0", x -> x > 0);
+  private static final SettingType FRACTION =
       number("a number above 0 and at most 1", x -> x > 0 && x <= 1);
-  private static final Kind SIGNED_ENCODING =
+  private static final SettingType SIGNED_ENCODING =
       choice(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16, TensorEncoding.INT64);
-  private static final Kind DELTA_ENCODING =
+  private static final SettingType DELTA_ENCODING =
       choice(
           TensorEncoding.FLOAT32,
           TensorEncoding.BFLOAT16,
@@ -72,7 +72,7 @@ public final class Settings {
    * The sum of two partners' updates tells each of them the other's. Readers ignore definitions
    * with a lower quorum, so agents and keepers need no limit of their own.
    */
-  public static final int LEAST_PARTNERS = 3;
+  public static final int MIN_PARTNERS = 3;
 
   private static final String PRUNEFL = "prunefl";
 
@@ -220,7 +220,7 @@ public final class Settings {
               "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest"),
           Setting.of(
                   "privacy.quorum",
-                  atLeast(LEAST_PARTNERS),
+                  atLeast(MIN_PARTNERS),
                   "all partners; two thirds with privacy.epsilon",
                   "Partners whose agents must contribute to a round")
               .otherwise(Settings::quorum),
@@ -442,7 +442,7 @@ public final class Settings {
               .otherwise(
                   run ->
                       run.getPrivacy() == null
-                          ? Kind.word(run.getEncoding().getDelta())
+                          ? SettingType.word(run.getEncoding().getDelta())
                           : "float32"),
           Setting.of(
                   BITS,
@@ -463,7 +463,9 @@ public final class Settings {
                   "Encoding of importance from agents")
               .otherwise(
                   run ->
-                      run.getPrivacy() == null ? Kind.word(run.getEncoding().getDelta()) : "int64"),
+                      run.getPrivacy() == null
+                          ? SettingType.word(run.getEncoding().getDelta())
+                          : "int64"),
           Setting.optional(
                   "encoding.importance-share",
                   FRACTION,
@@ -538,7 +540,8 @@ public final class Settings {
   private static String bits(TrainingRun run) {
     boolean suits =
         Algorithm.of(run).name().equals(Algorithm.byDefault(false).name())
-            && has(run, network -> Rules.againstBits(run, network.layout()).isEmpty());
+            && has(
+                run, network -> DefinitionValidator.againstBits(run, network.layout()).isEmpty());
     return suits ? "8" : "0";
   }
 
@@ -559,15 +562,15 @@ public final class Settings {
     return String.valueOf(isLarge ? Math.min(every, 5) : every);
   }
 
-  private static Setting initial(String name, Kind kind, String byDefault, String about) {
+  private static Setting initial(String name, SettingType kind, String byDefault, String about) {
     String field = Setting.of(name, kind, byDefault, about).field();
     return Setting.of("pruning.initial." + name, kind, byDefault, about)
         .in("initialPruning." + field);
   }
 
   /** Whether a definition has a group of settings. */
-  private static Kind group(Supplier<?> group) {
-    return new Kind(
+  private static SettingType group(Supplier<?> group) {
+    return new SettingType(
         "true or false",
         (text, run) ->
             Map.of("true", Optional.of(group.get()), "false", Optional.empty()).get(text),
@@ -587,7 +590,7 @@ public final class Settings {
   private static String quorum(TrainingRun run) {
     int all = partners(run).size();
     int needed = RunDefinition.hasDifferentialPrivacy(run) ? Math.ceilDiv(2 * all, 3) : all;
-    return String.valueOf(Math.max(LEAST_PARTNERS, needed));
+    return String.valueOf(Math.max(MIN_PARTNERS, needed));
   }
 
   private static String patience(TrainingRun run) {
@@ -603,8 +606,8 @@ public final class Settings {
         : run.getPrivacy().getPartners().stream().map(Partner::getName).toList();
   }
 
-  private static Kind algorithms() {
-    return new Kind(
+  private static SettingType algorithms() {
+    return new SettingType(
         "one of " + String.join(", ", Algorithm.all().stream().map(Algorithm::name).toList()),
         (text, run) -> text,
         name -> Algorithm.find((String) name).isPresent(),
@@ -616,8 +619,8 @@ public final class Settings {
   }
 
   /** Imported networks have other names. */
-  private static Kind networks() {
-    return new Kind(
+  private static SettingType networks() {
+    return new SettingType(
         "one of " + String.join(", ", Architecture.networks()) + ", " + MobileNet.NAME,
         (text, run) -> !choosesNetwork(run) || Architecture.networks().contains(text) ? text : null,
         name -> !((String) name).isBlank(),

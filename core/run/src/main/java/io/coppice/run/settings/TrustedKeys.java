@@ -20,15 +20,15 @@ final class TrustedKeys {
   /** The name of a file. Lists have spaces or brackets. */
   private static final String FILE = "([^\\s\\[]+)";
 
-  static final Kind KIND =
-      Kind.custom(
+  static final SettingType KIND =
+      SettingType.custom(
               "a file, or a list of agent ids, each with its public key",
               (text, run) -> read(text),
               value -> ((List<?>) value).size() + " keys")
           .orFile(FILE);
 
-  static final Kind PARTNERS =
-      Kind.custom(
+  static final SettingType PARTNERS =
+      SettingType.custom(
               "a file, or a list of partners, each with its public key",
               (text, run) ->
                   read(text).stream()

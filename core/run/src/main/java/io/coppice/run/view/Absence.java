@@ -1,9 +1,9 @@
 package io.coppice.run.view;
 
-import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
-import io.coppice.run.log.TransactionalWriter;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
+import io.coppice.run.log.TransactionalWriter;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentPresent;
@@ -43,7 +43,7 @@ public final class Absence {
    */
   public static void tell(
       TransactionalWriter writer,
-      Log log,
+      EventLog log,
       RunDefinition run,
       String name,
       Optional<AbsenceReason> reason,

@@ -2,11 +2,11 @@ package io.coppice.run.view;
 
 import static io.coppice.common.Preconditions.unless;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.Images;
 import io.coppice.run.RunDefinition;
-import io.coppice.common.Figures;
 import io.coppice.schemas.PruningPolicy;
 import java.util.List;
 import java.util.Optional;

@@ -2,9 +2,9 @@ package io.coppice.run.view;
 
 import static io.coppice.common.Figures.count;
 
-import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
+import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunStopped;

@@ -5,6 +5,7 @@ import static io.coppice.common.Figures.decimals;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Target;
 import io.coppice.learning.training.ClassMetrics;
@@ -12,7 +13,6 @@ import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EvaluationRecords;
-import io.coppice.common.Figures;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,7 +30,7 @@ import java.util.stream.IntStream;
 public final class MetricsSummary {
 
   /** The recall of more classes would not fit on a line. */
-  private static final int MOST_CLASSES = 10;
+  private static final int MAX_CLASSES = 10;
 
   /** A difference of up to so many standard errors counts as chance. */
   private static final double CHANCE = 2;
@@ -48,7 +48,7 @@ public final class MetricsSummary {
   private static final double LOST_RECALL = 0.2;
 
   /** Fewer test samples say nothing about a class. */
-  private static final int LEAST_OF_CLASS = 5;
+  private static final int MIN_OF_CLASS = 5;
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -142,7 +142,7 @@ public final class MetricsSummary {
    * many.
    */
   public Optional<String> recall() {
-    return answers instanceof ClassMetrics classes && classes.samples().size() <= MOST_CLASSES
+    return answers instanceof ClassMetrics classes && classes.samples().size() <= MAX_CLASSES
         ? Optional.of(
             IntStream.range(0, classes.samples().size())
                 .mapToObj(label -> recall(classes.recall(label)) + " of " + name(label))
@@ -217,7 +217,7 @@ public final class MetricsSummary {
     Optional<ClassMetrics> peer =
         before.filter(_ -> earlier.get().round() > 0 && !earlier.get().scoresClearlyBelow(this));
     return IntStream.range(0, now.samples().size())
-        .filter(c -> now.samples().get(c) >= LEAST_OF_CLASS)
+        .filter(c -> now.samples().get(c) >= MIN_OF_CLASS)
         .filter(
             c ->
                 (misses(now, c) && peer.filter(old -> misses(old, c)).isEmpty())

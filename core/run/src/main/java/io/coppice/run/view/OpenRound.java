@@ -1,6 +1,6 @@
 package io.coppice.run.view;
 
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.UpdateRejected;
@@ -33,7 +33,7 @@ public record OpenRound(
    * @param view must have read the run's ledger
    * @return empty if no round is open
    */
-  public static Optional<OpenRound> read(Log log, RunView view) {
+  public static Optional<OpenRound> read(EventLog log, RunView view) {
     return view.openRound()
         .map(round -> log.submissions(view.run(), round.getOpenedAt().toEpochMilli()))
         .flatMap(submissions -> of(view, submissions));

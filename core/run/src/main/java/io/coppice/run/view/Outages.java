@@ -1,7 +1,7 @@
 package io.coppice.run.view;
 
-import io.coppice.run.RunDefinition;
 import io.coppice.common.Figures;
+import io.coppice.run.RunDefinition;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import java.util.ArrayList;
@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 /** Which partners the sums of a run with {@code privacy.patience} lack, and which were dropped. */
 public final class Outages {
 
-  private static final int NAMED_AT_MOST = 10;
+  private static final int MAX_NAMED = 10;
 
   private final RunDefinition run;
   private final Map<Integer, String> changes = new HashMap<>();
@@ -48,8 +48,7 @@ public final class Outages {
         run.partnersWithout(
             closed.getContributors().stream().map(Contributor::getAgentId).toList());
     if (!now.equals(absent)) {
-      String who =
-          now.isEmpty() ? "with all partners" : "without " + Figures.list(now, NAMED_AT_MOST);
+      String who = now.isEmpty() ? "with all partners" : "without " + Figures.list(now, MAX_NAMED);
       changes.put(round, "From round %d, the run trains %s.".formatted(round, who));
     }
     absent = now;
@@ -79,6 +78,6 @@ public final class Outages {
   private static Optional<String> sentence(String format, List<String> items) {
     return items.isEmpty()
         ? Optional.empty()
-        : Optional.of(format.formatted(Figures.list(items, NAMED_AT_MOST)));
+        : Optional.of(format.formatted(Figures.list(items, MAX_NAMED)));
   }
 }

@@ -1,8 +1,8 @@
 package io.coppice.run.view;
 
+import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.common.Figures;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

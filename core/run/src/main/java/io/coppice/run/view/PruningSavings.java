@@ -2,6 +2,8 @@ package io.coppice.run.view;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
@@ -12,8 +14,6 @@ import io.coppice.learning.nn.LayerStack;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.common.Figures;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;

@@ -1,8 +1,8 @@
 package io.coppice.run.view;
 
+import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
@@ -37,7 +37,7 @@ public record RunStatus(
     String next,
     SortedMap<String, String> versions) {
 
-  private static final int NAMED_AT_MOST = 12;
+  private static final int MAX_NAMED = 12;
   private static final Duration TIME_TO_JOIN = Duration.ofMinutes(1);
 
   /** What the run is doing, and who is missing, as one line. */
@@ -55,7 +55,7 @@ public record RunStatus(
   public static RunStatus of(RunView run, Optional<OpenRound> open) {
     SortedMap<String, String> versions = new TreeMap<>();
     run.versions()
-        .forEach((version, agents) -> versions.put(version, Figures.list(agents, NAMED_AT_MOST)));
+        .forEach((version, agents) -> versions.put(version, Figures.list(agents, MAX_NAMED)));
     return new RunStatus(doing(run), missing(run), run.slow(), next(run, open), versions);
   }
 
@@ -185,9 +185,9 @@ public record RunStatus(
     }
     String waits =
         "It waits for %s; ask them to check the output of their 'coppice join'. "
-            .formatted(Figures.list(late, NAMED_AT_MOST));
+            .formatted(Figures.list(late, MAX_NAMED));
     if (!run.run().mayLackKeepers()
-        && run.run().partners().size() - late.size() < Settings.LEAST_PARTNERS) {
+        && run.run().partners().size() - late.size() < Settings.MIN_PARTNERS) {
       return waits
           + "The run needs three partners, because a sum of two would show each the other's update."
           + " 'coppice run finish' ends it.";

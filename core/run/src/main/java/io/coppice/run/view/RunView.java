@@ -1,5 +1,6 @@
 package io.coppice.run.view;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.pruning.CostModel;
 import io.coppice.run.Fault;
 import io.coppice.run.ImportedNetwork;
@@ -10,13 +11,12 @@ import io.coppice.run.ledger.Phase;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
 import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.privacy.GaussianAccountant;
-import io.coppice.common.Figures;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
@@ -157,7 +157,7 @@ public final class RunView implements AutoCloseable {
   private RunFinished finished;
 
   /** Views one run from its start. */
-  public RunView(Log log, RunDefinition run) {
+  public RunView(EventLog log, RunDefinition run) {
     this(log.serdes(), run, new LogReader(log.cluster(), run.id()), log::runs);
     int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
     reader.followSince(TOPICS, partition, run.searchedSince());
@@ -182,12 +182,12 @@ public final class RunView implements AutoCloseable {
   }
 
   /** Reads the current state of a run. The view is not updated later. */
-  public static RunView of(Log log, RunDefinition run) {
+  public static RunView of(EventLog log, RunDefinition run) {
     return of(log, List.of(run)).getFirst();
   }
 
   /** Reads the current state of several runs in one pass. The views are not updated later. */
-  public static List<RunView> of(Log log, List<RunDefinition> runs) {
+  public static List<RunView> of(EventLog log, List<RunDefinition> runs) {
     Map<String, RunView> views = new LinkedHashMap<>();
     if (!runs.isEmpty()) {
       try (LogReader reader =
@@ -197,7 +197,7 @@ public final class RunView implements AutoCloseable {
         runs.forEach(run -> views.put(run.id(), new RunView(log.serdes(), run, reader, log::runs)));
         long since = runs.stream().mapToLong(RunDefinition::searchedSince).min().orElseThrow();
         reader.followSince(TOPICS, since);
-        Log.readToEnd(
+        EventLog.readToEnd(
             reader,
             entry -> Optional.ofNullable(views.get(entry.key())).ifPresent(v -> v.take(entry)));
       }
@@ -218,7 +218,7 @@ public final class RunView implements AutoCloseable {
 
   /** Reads everything that the log held when the view was opened. */
   public RunView readHistory() {
-    Log.readToEnd(reader, this::takeIfOfRun);
+    EventLog.readToEnd(reader, this::takeIfOfRun);
     return this;
   }
 
@@ -396,7 +396,7 @@ public final class RunView implements AutoCloseable {
   }
 
   /** The run with its last evaluation. It waits for that until a minute after the end. */
-  public RunView settled(Log log) throws InterruptedException {
+  public RunView settled(EventLog log) throws InterruptedException {
     RunView view = this;
     while (finished != null
         && !isArchived()

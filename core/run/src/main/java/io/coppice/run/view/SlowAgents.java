@@ -1,8 +1,8 @@
 package io.coppice.run.view;
 
+import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.Agent;
-import io.coppice.common.Figures;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  */
 public record StatusLine(String label, String text) {
 
-  private static final int SLOW_AT_MOST = 5;
+  private static final int MAX_SLOW = 5;
 
   /** Who takes part, how good the model is, and what a round takes. */
   public static List<StatusLine> of(RunView run) {
@@ -26,9 +26,9 @@ public record StatusLine(String label, String text) {
     Absence.sentences(status.missing()).forEach(text -> lines.add(new StatusLine("missing", text)));
     List<String> slow =
         status.slow().entrySet().stream().map(one -> one.getKey() + " " + one.getValue()).toList();
-    slow.stream().limit(SLOW_AT_MOST).forEach(text -> lines.add(new StatusLine("slow", text)));
-    if (slow.size() > SLOW_AT_MOST) {
-      lines.add(new StatusLine("slow", count(slow.size() - SLOW_AT_MOST) + " more"));
+    slow.stream().limit(MAX_SLOW).forEach(text -> lines.add(new StatusLine("slow", text)));
+    if (slow.size() > MAX_SLOW) {
+      lines.add(new StatusLine("slow", count(slow.size() - MAX_SLOW) + " more"));
     }
     if (!run.rejections().isEmpty()) {
       String reasons =

@@ -11,7 +11,7 @@ public final class TimeLeft {
   private static final int NEWEST_ROUNDS = 10;
 
   /** Older rounds are not comparable: the mask or the machine's load has changed since. */
-  private static final int MOST_COMPARED = 50;
+  private static final int MAX_COMPARED = 50;
 
   /** A round with a mask decision may take so many usual ones. */
   private static final int SLOWEST = 4;
@@ -58,7 +58,7 @@ public final class TimeLeft {
    * @param rounds seconds of each round so far
    */
   static double usualSeconds(double... rounds) {
-    int compared = Math.min(MOST_COMPARED, (rounds.length + 1) / 2);
+    int compared = Math.min(MAX_COMPARED, (rounds.length + 1) / 2);
     double[] newer = Arrays.copyOfRange(rounds, rounds.length - compared, rounds.length);
     Arrays.sort(newer);
     return (newer[compared / 2] + newer[(compared - 1) / 2]) / 2;

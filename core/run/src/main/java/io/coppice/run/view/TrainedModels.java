@@ -3,7 +3,7 @@ package io.coppice.run.view;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.RunModels;
 
 /** Turns the models in a log into ones that predict. */
@@ -16,7 +16,7 @@ public final class TrainedModels {
    *
    * @throws IllegalArgumentException if Coppice has no layers for the network
    */
-  public static TrainedModel of(Log log, RunDefinition run, RunModel model) {
+  public static TrainedModel of(EventLog log, RunDefinition run, RunModel model) {
     return new TrainedModel(
         run.id(),
         model.round(),
@@ -31,7 +31,7 @@ public final class TrainedModels {
   }
 
   /** The model that {@code coppice result} takes, of a run with a closed round. */
-  public static RunModel best(Log log, RunView view) {
+  public static RunModel best(EventLog log, RunView view) {
     return RunModels.after(view.resultRound(), log, view.run()).orElseThrow();
   }
 }

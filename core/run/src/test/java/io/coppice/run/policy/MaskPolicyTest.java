@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.pruning.DecisionRounds;
 import io.coppice.learning.pruning.UnitMasks;
 import io.coppice.learning.pruning.Units;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
@@ -71,14 +71,14 @@ class MaskPolicyTest {
     float[] parameters = {8, -7, 6, -5, 4, -3, 2, -1};
     Decider decider = MaskPolicy.named("iterative").begin(definition);
     assertThat(decider.remembers()).isFalse();
-    Decision first =
+    PruningDecision first =
         decider.decide(
             PolicyRun.round(definition, 3, Mask.full(definition.layout()), parameters, null, null));
     assertThat(first.mask().bits(0)).isEqualTo(bits(0b00001111));
     assertThat(first.decrease()).isEqualTo(0.5);
     assertThat(first.figures()).isEqualTo(Map.of("pruning", 1.0));
     parameters[0] = 0;
-    Decision second =
+    PruningDecision second =
         decider.decide(PolicyRun.round(definition, 5, first.mask(), parameters, null, null));
     assertThat(second.mask().bits(0)).isEqualTo(bits(0b00000110));
     assertThat(second.figures()).isEqualTo(Map.of("pruning", 2.0));
@@ -103,7 +103,7 @@ class MaskPolicyTest {
             plain.parameters(),
             null,
             Optional.empty());
-    Decision decision = MaskPolicy.named("snip").begin(run).decide(round);
+    PruningDecision decision = MaskPolicy.named("snip").begin(run).decide(round);
     assertThat(decision.mask().bits(0)).isEqualTo(bits(0b1010));
   }
 
@@ -123,11 +123,11 @@ class MaskPolicyTest {
     Mask mask = Mask.full(run.layout());
     float[] onlyBiases = delta.clone();
     run.layout().prunable().forEach(t -> Arrays.fill(onlyBiases, t.offset(), t.end(), 0));
-    Decision waited = decider.decide(unitsRound(run, 200, mask, onlyBiases));
+    PruningDecision waited = decider.decide(unitsRound(run, 200, mask, onlyBiases));
     assertThat(waited.mask()).as("has learnt nothing").isEqualTo(mask);
     for (int round = 250; round <= 500; round += 50) {
       assertThat(run.decisions().contains(round)).isTrue();
-      Decision decision = decider.decide(unitsRound(run, round, mask, delta));
+      PruningDecision decision = decider.decide(unitsRound(run, round, mask, delta));
       assertThat(decision.stopReason()).isEqualTo("bound");
       assertThat(decision.figures().get("cost"))
           .isLessThanOrEqualTo(decision.figures().get("bound"));
@@ -168,7 +168,7 @@ class MaskPolicyTest {
   @Test
   void onlineFirstAsksForLosses() {
     RunDefinition run = online();
-    Decision decision =
+    PruningDecision decision =
         MaskPolicy.named("online").begin(run).decide(onlineRound(run, 10, full(run), null));
     assertThat(decision.mask()).isEqualTo(full(run));
     assertThat(decision.stopReason()).isEqualTo("no_probe");
@@ -182,7 +182,7 @@ class MaskPolicyTest {
     Decider decider = MaskPolicy.named("online").begin(run);
     assertThat(decider.remembers()).isTrue();
     decider.decide(onlineRound(run, 10, full(run), null));
-    Decision decision = decider.decide(onlineRound(run, 11, full(run), LEARNT));
+    PruningDecision decision = decider.decide(onlineRound(run, 11, full(run), LEARNT));
     // 1 - 0.9 is a little below 0.1, so of 1000 weights 99 are offered, and 901 x 0.005 s = 4.505 s
     // are the weights' time.
     // t = 12: step 998 / sqrt(24) = 203.716; k = 796.28; kAux is 101.86 below that.
@@ -207,7 +207,7 @@ class MaskPolicyTest {
   @Test
   void onlineOmitsFiguresThatAreNotFinite() {
     RunDefinition run = online();
-    Decision decision =
+    PruningDecision decision =
         MaskPolicy.named("online")
             .begin(run)
             .decide(onlineRound(run, 10, full(run), new RoundOutcome.Probe(2, Double.NaN, 1)));

@@ -39,13 +39,13 @@ class DisclosureLimitsTest {
   }
 
   private static void refuses(String part, Consumer<TrainingRun.Builder> change) {
-    assertThat(Rules.refusal(privateRun(change)))
+    assertThat(DefinitionValidator.refusal(privateRun(change)))
         .hasValueSatisfying(sentence -> assertThat(sentence).contains(part));
   }
 
   @Test
   void sumsMustNotShowSinglePeople() {
-    assertThat(Rules.refusal(privateRun(run -> {}))).isEmpty();
+    assertThat(DefinitionValidator.refusal(privateRun(run -> {}))).isEmpty();
     refuses("training.batch is 49;", run -> samples(run, 7, 7));
     refuses("asks all agents", run -> run.getParticipation().setParticipants(2));
     refuses(
@@ -92,7 +92,7 @@ class DisclosureLimitsTest {
         Definitions.run("ages")
             .setArchitecture(new Architecture(network, List.of(1, 28, 28), 2))
             .build();
-    return DisclosureLimits.scalingFault(ages.fit(scaledBy(mean, deviation)), run);
+    return DisclosureLimits.scalingFault(ages.preprocess(scaledBy(mean, deviation)), run);
   }
 
   private static Dataset ages(float... values) {

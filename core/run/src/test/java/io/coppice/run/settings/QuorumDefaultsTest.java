@@ -37,6 +37,7 @@ class QuorumDefaultsTest {
   void readersRejectPatienceWithoutNoise() {
     TrainingRun run = run(5);
     run.getPrivacy().setPatienceMillis(1L);
-    assertThat(Rules.problems(run)).anyMatch(problem -> problem.key().equals(Settings.PATIENCE));
+    assertThat(DefinitionValidator.problems(run))
+        .anyMatch(problem -> problem.key().equals(Settings.PATIENCE));
   }
 }

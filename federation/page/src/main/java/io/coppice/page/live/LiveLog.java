@@ -2,14 +2,14 @@ package io.coppice.page.live;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Topic;
-import io.coppice.service.Supervised;
+import io.coppice.service.RestartingWorker;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.List;
@@ -28,22 +28,22 @@ public final class LiveLog implements AutoCloseable {
 
   private static final Duration POLL = Duration.ofMillis(200);
 
-  private final Log log;
+  private final EventLog log;
   private final MaskStore masks;
-  private final Supervised<Follower> follower;
+  private final RestartingWorker<Follower> follower;
   private volatile LiveRuns runs;
 
-  public LiveLog(Log log) {
+  public LiveLog(EventLog log) {
     this.log = log;
     this.masks = new MaskStore(log);
     this.runs = new LiveRuns(masks);
     this.follower =
-        new Supervised<>(
+        new RestartingWorker<>(
             "page", () -> null, Follower::new, new SimpleMeterRegistry().counter("failures"));
     follower.start();
   }
 
-  public Log log() {
+  public EventLog log() {
     return log;
   }
 
@@ -83,7 +83,7 @@ public final class LiveLog implements AutoCloseable {
   }
 
   /** Reads the log once, from its start. After a failure, a new follower starts from nothing. */
-  private final class Follower extends Supervised.Work {
+  private final class Follower extends RestartingWorker.Work {
     private final LiveRuns state = new LiveRuns(masks);
     private long entries;
 

@@ -48,8 +48,8 @@ final class LiveRun {
   /** Number of points of the small curve in the list of runs. */
   private static final int CURVE_POINTS = 60;
 
-  private static final int NAMED_AT_MOST = 5;
-  private static final int MOST_CLASSES = 10;
+  private static final int MAX_NAMED = 5;
+  private static final int MAX_CLASSES = 10;
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -268,7 +268,7 @@ final class LiveRun {
   /** The state of the run, with the same figures as {@code coppice run status --json}. */
   ObjectNode status() {
     ObjectNode json = RunJson.of(view, Optional.empty());
-    if (json.path("classes").size() > MOST_CLASSES) {
+    if (json.path("classes").size() > MAX_CLASSES) {
       json.remove("classes"); // the page does not show them, and every change sends the status
     }
     json.put("lastRoundNumber", run().lastRound());
@@ -276,7 +276,7 @@ final class LiveRun {
     for (String trouble : List.of("missing", "slow")) {
       ObjectNode named = (ObjectNode) json.get(trouble);
       json.put(trouble + "Names", named.size());
-      named.retain(named.propertyStream().map(Map.Entry::getKey).limit(NAMED_AT_MOST).toList());
+      named.retain(named.propertyStream().map(Map.Entry::getKey).limit(MAX_NAMED).toList());
     }
     ArrayNode curve = json.putArray("curve");
     curve().forEach(curve::add);
@@ -297,7 +297,7 @@ final class LiveRun {
             .put("unblinding", view.isUnblinding())
             .put("missingAgents", missing.size());
     ArrayNode names = json.putArray("missing");
-    missing.stream().limit(NAMED_AT_MOST).forEach(names::add);
+    missing.stream().limit(MAX_NAMED).forEach(names::add);
     return json;
   }
 

@@ -24,7 +24,7 @@ final class LiveRuns {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /** Maximum number of records to keep that arrive before their run's definition. */
-  private static final int MOST_EARLY = 1_000;
+  private static final int MAX_EARLY = 1_000;
 
   /** Distinguishes versions of this state from those before a restart. */
   private final String name = Long.toString(System.nanoTime(), Character.MAX_RADIX);
@@ -64,7 +64,7 @@ final class LiveRuns {
       LiveRun run = runs.get(entry.key());
       if (run != null) {
         run.take(entry, version).ifPresent(mask -> masks.keep(entry.key(), mask));
-      } else if (early.size() < MOST_EARLY) {
+      } else if (early.size() < MAX_EARLY) {
         early.add(entry);
       }
     }

@@ -1,6 +1,6 @@
 package io.coppice.page.live;
 
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogPosition;
 import io.coppice.run.log.LogReader;
 import io.coppice.run.log.LogReader.Entry;
@@ -25,7 +25,7 @@ final class MaskStore {
 
   private record Key(String run, int version) {}
 
-  private final Log log;
+  private final EventLog log;
 
   /** In order of use, the last used one at the end. */
   private final LinkedHashMap<Key, byte[]> masks = new LinkedHashMap<>(16, 0.75f, true);
@@ -35,7 +35,7 @@ final class MaskStore {
   /** Ensures that a mask is read once if several browsers ask for it. */
   private final Object reading = new Object();
 
-  MaskStore(Log log) {
+  MaskStore(EventLog log) {
     this.log = log;
   }
 

@@ -8,9 +8,9 @@ import io.coppice.page.live.LiveLog;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.algorithm.statistics.Statistics;
 import io.coppice.run.algorithm.statistics.StatisticsReport;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RunView;
@@ -72,7 +72,7 @@ class AuditController {
   /** What pruning has saved, with the best model of a finished run. */
   @Get("/savings")
   HttpResponse<String> savings(String run) throws InterruptedException {
-    Log source = log.log();
+    EventLog source = log.log();
     Optional<RunDefinition> found = log.find(run);
     if (found.isEmpty()) {
       return HttpResponse.notFound();

@@ -3,9 +3,9 @@ package io.coppice.page.web;
 import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.coppice.page.live.LiveLog;
 import io.coppice.common.Figures;
 import io.coppice.common.Resources;
+import io.coppice.page.live.LiveLog;
 import io.micronaut.context.annotation.Requires;
 import io.micronaut.http.MediaType;
 import io.micronaut.http.annotation.Controller;

@@ -30,7 +30,7 @@ class LiveController {
   private static final Duration INTERVAL = Duration.ofMillis(500);
 
   /** After this many intervals without news, a message shows that the server is alive. */
-  private static final int MOST_SILENT_INTERVALS = 10;
+  private static final int MAX_SILENT_INTERVALS = 10;
 
   private final LiveLog log;
   private final AtomicInteger readers = new AtomicInteger();
@@ -72,7 +72,7 @@ class LiveController {
   private final class Reader {
     private final Set<String> wanted;
     private String known;
-    private int silent = MOST_SILENT_INTERVALS;
+    private int silent = MAX_SILENT_INTERVALS;
 
     Reader(Set<String> wanted, String known) {
       this.wanted = wanted;
@@ -80,7 +80,7 @@ class LiveController {
     }
 
     Optional<Event<String>> next() {
-      if (log.version().equals(known) && ++silent < MOST_SILENT_INTERVALS) {
+      if (log.version().equals(known) && ++silent < MAX_SILENT_INTERVALS) {
         return Optional.empty();
       }
       ObjectNode changes = log.changes(wanted, known);

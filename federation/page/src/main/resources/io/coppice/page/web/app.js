@@ -7,7 +7,7 @@ import { route } from './route.js';
 import { runsView } from './runs.js';
 import { runView } from './run.js';
 import { proofView } from './proof.js';
-import { compareView, MOST_RUNS } from './compare.js';
+import { compareView, MAX_RUNS } from './compare.js';
 
 const page = document.getElementById('page');
 let live;
@@ -27,7 +27,7 @@ async function redraw() {
 function wanted() {
   const { path, settings } = route();
   if (path[0] === 'run') return [path[1]];
-  return path[0] === 'compare' ? (settings.get('runs') ?? '').split(',').slice(0, MOST_RUNS) : [];
+  return path[0] === 'compare' ? (settings.get('runs') ?? '').split(',').slice(0, MAX_RUNS) : [];
 }
 
 function view() {

@@ -5,7 +5,7 @@ import { axisChoice, chosenAxis, positions } from './axis.js';
 import { bytes, count, percent, scoreText, sentenceCase, tick, ticks } from './text.js';
 import './curves.js';
 
-export const MOST_RUNS = 8;
+export const MAX_RUNS = 8;
 
 export function compareView(live) {
   const runs = live.wanted

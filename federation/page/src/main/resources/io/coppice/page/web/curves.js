@@ -23,9 +23,9 @@ export function loadLibrary() {
 export const painted = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
 
 /** Longer curves are thinned out. Every bucket keeps its first, last, lowest and highest point. */
-const MOST_POINTS = 2000;
+const MAX_POINTS = 2000;
 
-export function thinned(points, most = MOST_POINTS) {
+export function thinned(points, most = MAX_POINTS) {
   if (points.length <= most) return points;
   const size = Math.ceil((4 * points.length) / most);
   const kept = [];

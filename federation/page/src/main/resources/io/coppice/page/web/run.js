@@ -16,8 +16,8 @@ const TIMELINE_ROUNDS = 8;
 const LONG_ROUND = 2_000; // shorter rounds are shown when they are closed
 const PACE_ROUNDS = 10;
 const SMALL_NETWORK = 1_000_000;
-const MOST_CLASSES = 10;
-const MOST_CHANGES = 10;
+const MAX_CLASSES = 10;
+const MAX_CHANGES = 10;
 
 export function runView(live, redraw) {
   const id = live.wanted[0];
@@ -318,7 +318,7 @@ function curves(status, moment) {
         ${curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', ticks(status.scoreName))}
         ${curve('Loss', 'loss', '--bark', (loss) => decimals(loss, 2))}
       </div>
-      ${marks.length === 0 ? nothing : html`<p class="noise">Dashed lines mark outages of partners:</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MOST_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
+      ${marks.length === 0 ? nothing : html`<p class="noise">Dashed lines mark outages of partners:</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MAX_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
       ${moment.pinned ? nothing : recall(status)}
       ${table(status, moment.closed)}
     </section>
@@ -327,7 +327,7 @@ function curves(status, moment) {
 
 /** The share of each class that the newest model recognises. */
 function recall({ classes = [] }) {
-  if (classes.length === 0 || classes.length > MOST_CLASSES) return nothing;
+  if (classes.length === 0 || classes.length > MAX_CLASSES) return nothing;
   return html`
     <dl class="people">
       ${classes.map(({ name, samples, recall: share }) => html`<div><dt>${percent(share, 0)} of ${name}</dt><dd>recall, on ${count(samples, 'test sample')}</dd></div>`)}

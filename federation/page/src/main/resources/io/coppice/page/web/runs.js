@@ -2,7 +2,7 @@
 
 import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { repeat } from './lib/lit/directives/repeat.js';
-import { MOST_RUNS } from './compare.js';
+import { MAX_RUNS } from './compare.js';
 import { choose, route } from './route.js';
 import { standsStill, waitingText } from './run.js';
 import { seriesView } from './series.js';
@@ -68,7 +68,7 @@ function row(run, now, chosen) {
         type="checkbox"
         aria-label=${`Compare ${run.run}`}
         .checked=${isChosen}
-        ?disabled=${!isChosen && chosen.length === MOST_RUNS}
+        ?disabled=${!isChosen && chosen.length === MAX_RUNS}
         @change=${() => choose({ runs: (isChosen ? others : [...others, run.run]).join(',') || null })}
       />
       <a href=${`#/run/${run.run}`}>

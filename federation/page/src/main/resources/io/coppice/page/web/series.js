@@ -5,7 +5,7 @@ import { scale } from './axis.js';
 import { judged, scoreText } from './text.js';
 
 const NEWEST_RUNS = 12;
-const LEAST_SPAN = 0.1; // of the scale; on a smaller one, chance would look like a trend
+const MIN_SPAN = 0.1; // of the scale; on a smaller one, chance would look like a trend
 
 /** @param runs the oldest first */
 export function seriesView(runs) {
@@ -22,7 +22,7 @@ function section(series) {
   const runs = series.slice(-NEWEST_RUNS);
   const scores = runs.flatMap((run) => [run.firstScore, run.score]).filter((score) => score != null);
   const [low, high] = [Math.min(...scores), Math.max(...scores)];
-  const span = Math.max(LEAST_SPAN, high - low) / 0.94;
+  const span = Math.max(MIN_SPAN, high - low) / 0.94;
   const from = Math.min(1 - span, (low + high - span) / 2); // no score is above 1
   const x = (score) => `${(100 * (score - from)) / span}%`;
   const name = runs.findLast((run) => run.scoreName)?.scoreName;

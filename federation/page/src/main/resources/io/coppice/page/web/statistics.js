@@ -4,7 +4,7 @@ import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { result } from './result.js';
 import { count, percent } from './text.js';
 
-const MOST_WORDS = 8;
+const MAX_WORDS = 8;
 
 export function statisticsView(status, redraw) {
   const { columns, rows, rounding, fault } = status.closedRounds === status.rounds ? result(status.run, 'statistics', redraw) : {};
@@ -50,9 +50,9 @@ function histogram({ name, bars, quartiles: [lower, median, upper] }) {
 }
 
 function shares(bars, filled) {
-  const rest = bars.slice(MOST_WORDS - 1);
+  const rest = bars.slice(MAX_WORDS - 1);
   const others = { name: `${rest.length} more`, rows: rest.reduce((sum, bar) => sum + bar.rows, 0) };
-  return (rest.length > 1 ? [...bars.slice(0, MOST_WORDS - 1), others] : bars).map(
+  return (rest.length > 1 ? [...bars.slice(0, MAX_WORDS - 1), others] : bars).map(
     ({ name, rows }) => html`
       <p><span>${name}</span><span>${percent(rows / filled)}</span></p>
       <svg class="share" aria-hidden="true"><rect width=${`${(100 * rows) / filled}%`} height="100%"></rect></svg>

@@ -8,8 +8,8 @@ const WOOD = 0.7; // of the radius; the rest is for the shoots
 const PITH = 0.03;
 const SMALL_LAYERS = 0.6; // exponent: 1 would give every weight the same area
 const GOLDEN = 2.399963;
-const MOST_LABELLED = 20; // with more agents, only those in trouble get a name
-const MOST_NAMED = 60;
+const MAX_LABELLED = 20; // with more agents, only those in trouble get a name
+const MAX_NAMED = 60;
 const PACE_PAUSE = 2_000; // milliseconds between pictures that differ in the agents' pace only
 
 const isActive = (mask, bit) => (mask[bit >> 3] >> (bit & 7)) & 1;
@@ -203,11 +203,11 @@ export class Stool extends HTMLElement {
     const agents = names.length;
     const centre = size / 2;
     const rim = WOOD * centre;
-    const isLabelled = agents <= MOST_LABELLED;
+    const isLabelled = agents <= MAX_LABELLED;
     const pixel = size / this.clientWidth;
     const room = centre - rim - (isLabelled ? 16 * pixel : 0);
     const width = Math.min(0.4 * room, (1.5 * Math.PI * rim) / agents);
-    const isNamed = agents <= MOST_NAMED;
+    const isNamed = agents <= MAX_NAMED;
     const longest = Math.max(...paces);
     for (let a = 0; a < agents; a++) {
       context.save();

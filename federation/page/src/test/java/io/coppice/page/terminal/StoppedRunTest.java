@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.TransactionalWriter;
 import io.coppice.run.view.EventText;
 import io.coppice.run.view.RunView;
@@ -39,7 +39,7 @@ class StoppedRunTest {
     TrustedRecords.register();
     try (EmbeddedCluster embedded =
         EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
-      Log log = Log.of(embedded.config());
+      EventLog log = EventLog.of(embedded.config());
       RunDefinition run = log.define(Definitions.run("watched").build());
       try (RunView view = new RunView(log, run);
           TransactionalWriter writer = new TransactionalWriter(log.cluster(), "ledger", run.id());

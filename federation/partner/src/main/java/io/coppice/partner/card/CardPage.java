@@ -1,13 +1,13 @@
 package io.coppice.partner.card;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
+import io.coppice.common.Resources;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.Images;
-import io.coppice.common.Figures;
-import io.coppice.common.PlainText;
 import io.coppice.run.view.RunView;
-import io.coppice.common.Resources;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Locale;
@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 final class CardPage {
 
   /** Nobody can read a larger confusion matrix. The JSON has it. */
-  private static final int MOST_CLASSES = 30;
+  private static final int MAX_CLASSES = 30;
 
   private final StringBuilder html = new StringBuilder(Resources.text(CardPage.class, "card.html"));
 
@@ -208,7 +208,7 @@ final class CardPage {
     }
     classes.valueStream().filter(one -> one.has("thresholds")).forEach(this::thresholds);
     add("<div class=pictures>");
-    if (test.has("confusion") && classes.size() <= MOST_CLASSES) {
+    if (test.has("confusion") && classes.size() <= MAX_CLASSES) {
       confusion(test.get("confusion"), classes);
     }
     if (test.has("calibration")) {

@@ -6,6 +6,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
+import io.coppice.common.WholeFile;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.KernelPolicy;
@@ -18,21 +21,18 @@ import io.coppice.learning.nn.Architecture;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.predict.Model;
 import io.coppice.learning.predict.PhotoChecks;
-import io.coppice.learning.solve.KnownPhotos;
+import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.schemas.Digests;
-import io.coppice.common.Figures;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.RunFinished;
-import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,7 +55,7 @@ import java.util.stream.Stream;
  * @param known lets a photo model answer "unknown". It can show which photos were used, so it has a
  *     file of its own
  */
-public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhotos> known) {
+public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDetector> known) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern THRESHOLD = Pattern.compile("(.+)=(\\d*\\.?\\d+)");
@@ -85,7 +85,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
   }
 
   /** The card of a run's model. */
-  public static ModelCard of(TrainedModel model, Log log, RunView view) {
+  public static ModelCard of(TrainedModel model, EventLog log, RunView view) {
     RunDefinition run = view.run();
     ModelCard card = of(model);
     ObjectNode json = card.json;
@@ -131,7 +131,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
   }
 
   /** The model that a run began with was trained by an earlier run, or outside of Coppice. */
-  private void nameTrainers(Log log, RunView view, int round) {
+  private void nameTrainers(EventLog log, RunView view, int round) {
     RunDefinition run = view.run();
     ArrayNode trainers = json.putArray("trainers");
     if (round < 0) {
@@ -240,7 +240,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
   }
 
   /** The same with other known photos, or without any. */
-  public ModelCard with(Optional<KnownPhotos> photos) {
+  public ModelCard with(Optional<NoveltyDetector> photos) {
     return new ModelCard(model, json, photos);
   }
 
@@ -433,9 +433,9 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<KnownPhoto
     WholeFile.write(Path.of(file + ".card.json"), part -> Files.writeString(part, text));
     WholeFile.write(page, part -> Files.writeString(part, html));
     if (known.isPresent()) {
-      WholeFile.writeSecret(KnownPhotos.beside(file), known.get().toJson());
+      WholeFile.writeSecret(NoveltyDetector.beside(file), known.get().toJson());
     } else {
-      Files.deleteIfExists(KnownPhotos.beside(file)); // of the model that was there before
+      Files.deleteIfExists(NoveltyDetector.beside(file)); // of the model that was there before
     }
     return page;
   }

@@ -2,6 +2,8 @@ package io.coppice.partner.card;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
@@ -13,8 +15,6 @@ import io.coppice.learning.nn.Loss;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.run.log.EvaluationRecords;
-import io.coppice.common.Figures;
-import io.coppice.common.Shell;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,11 +33,11 @@ import java.util.stream.IntStream;
 final class Results {
 
   private static final double Z = 1.96;
-  private static final int MOST_BINS = 10;
-  private static final int LEAST_PER_BIN = 20;
+  private static final int MAX_BINS = 10;
+  private static final int MIN_PER_BIN = 20;
 
-  private static final int MOST_RARE = 5;
-  private static final int LEAST_OF_CLASS = 5;
+  private static final int MAX_RARE = 5;
+  private static final int MIN_OF_CLASS = 5;
 
   /**
    * Times an even share. One of two classes gets such a threshold if the other is twice as
@@ -88,7 +88,7 @@ final class Results {
       calibration(
           all,
           i -> answers.values(i)[0],
-          (bin, point) -> mean(bin, i -> target.number(data.wanted(i)), point),
+          (bin, point) -> mean(bin, i -> target.number(data.targetValue(i)), point),
           json);
       return;
     }
@@ -142,7 +142,7 @@ final class Results {
         .boxed()
         .sorted(Comparator.comparingInt(c -> classes.get(c).get("samples").asInt()))
         .filter(c -> classes.get(c).get("samples").asInt() > 0)
-        .limit(classes.size() == 2 ? 1 : MOST_RARE)
+        .limit(classes.size() == 2 ? 1 : MAX_RARE)
         .forEach(c -> tryThresholds(answers, c, (ObjectNode) classes.get(c)));
   }
 
@@ -170,7 +170,7 @@ final class Results {
     List<String> options = new ArrayList<>();
     for (JsonNode one : test.path("classes")) {
       double recall = one.at("/recall/value").asDouble(1);
-      if (one.has("threshold") && recall < 0.5 && one.get("samples").asInt() >= LEAST_OF_CLASS) {
+      if (one.has("threshold") && recall < 0.5 && one.get("samples").asInt() >= MIN_OF_CLASS) {
         recalls.add("%.0f %% of class %s".formatted(100 * recall, one.get("name").asText()));
         options.add(option(one.get("name").asText(), one.get("threshold").asDouble()));
       }
@@ -180,8 +180,8 @@ final class Results {
         : List.of(
             "Warning: The model finds only %s, because a rare class is seldom the most probable one. To find more, with more false alarms, add this to 'coppice predict': %s"
                 .formatted(
-                    Figures.list(recalls, MOST_RARE),
-                    String.join(" ", options.stream().limit(MOST_RARE).toList())));
+                    Figures.list(recalls, MAX_RARE),
+                    String.join(" ", options.stream().limit(MAX_RARE).toList())));
   }
 
   static String option(String name, double threshold) {
@@ -200,7 +200,7 @@ final class Results {
             .sorted(Comparator.comparingDouble(predicted::applyAsDouble))
             .mapToInt(i -> i)
             .toArray();
-    int bins = Math.clamp(sorted.length / LEAST_PER_BIN, 1, MOST_BINS);
+    int bins = Math.clamp(sorted.length / MIN_PER_BIN, 1, MAX_BINS);
     for (int b = 0; b < bins; b++) {
       int[] bin =
           Arrays.copyOfRange(sorted, b * sorted.length / bins, (b + 1) * sorted.length / bins);

@@ -7,7 +7,7 @@ import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notes;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.user.UserError;
@@ -47,13 +47,13 @@ final class FinishedRuns {
   }
 
   private final PartnerHome home;
-  private final Log log;
+  private final EventLog log;
   private final Consumer<String> say;
   private final Provenance provenance;
   private final ModelStore store;
   private boolean hasCheckedOldModels;
 
-  FinishedRuns(PartnerHome home, Log log, Consumer<String> say) {
+  FinishedRuns(PartnerHome home, EventLog log, Consumer<String> say) {
     this.home = home;
     this.log = log;
     this.say = say;

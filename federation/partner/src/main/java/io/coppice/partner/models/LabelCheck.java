@@ -12,7 +12,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
@@ -30,9 +30,9 @@ import java.util.stream.IntStream;
 public final class LabelCheck {
 
   /** Enough for a clear result, and quick on a small device. */
-  private static final int MOST_SAMPLES = 1000;
+  private static final int MAX_SAMPLES = 1000;
 
-  private static final int LEAST_OF_CLASS = 10;
+  private static final int MIN_OF_CLASS = 10;
   private static final double GOOD_AUC = 0.65;
   private static final double LOW_RECALL = 0.2;
   private static final double GOOD_RECALL = 0.7;
@@ -50,7 +50,8 @@ public final class LabelCheck {
    * @return a warning for the owner; empty also if the run has no tested classifier, or classes are
    *     new
    */
-  public static Optional<String> doubt(Log log, RunView view, RunDefinition agreed, Dataset data) {
+  public static Optional<String> doubt(
+      EventLog log, RunView view, RunDefinition agreed, Dataset data) {
     RunDefinition run = view.run();
     Optional<ClassMetrics> common =
         view.bestRound().flatMap(RoundProgress::verdict).flatMap(MetricsSummary::classes);
@@ -83,7 +84,7 @@ public final class LabelCheck {
    * @param own tests the model of that round on the owner's data
    */
   public static Optional<String> doubt(
-      Log log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
+      EventLog log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
     Optional<ClassMetrics> common =
         log.find(Optional.of(from.getRun()))
             .flatMap(run -> RunView.of(log, run).round(from.getRound()))
@@ -124,7 +125,7 @@ public final class LabelCheck {
   }
 
   private static int[] some(int samples) {
-    int count = Math.min(samples, MOST_SAMPLES);
+    int count = Math.min(samples, MAX_SAMPLES);
     return IntStream.range(0, count).map(i -> (int) ((long) i * samples / count)).toArray();
   }
 
@@ -139,7 +140,7 @@ public final class LabelCheck {
           common.auc().getAsDouble());
     }
     return IntStream.range(0, classes.size())
-        .filter(c -> Math.min(own.samples().get(c), common.samples().get(c)) >= LEAST_OF_CLASS)
+        .filter(c -> Math.min(own.samples().get(c), common.samples().get(c)) >= MIN_OF_CLASS)
         // A rare class is seldom the most probable one, but older logs have its weighted recall.
         .filter(c -> common.rare().stream().noneMatch(rare -> rare == c))
         .filter(c -> own.recall(c).orElseThrow() <= LOW_RECALL)

@@ -1,6 +1,7 @@
 package io.coppice.partner.models;
 
 import io.coppice.agent.SharedDevice;
+import io.coppice.common.Figures;
 import io.coppice.consent.DifferencingGuard;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
@@ -14,8 +15,7 @@ import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
-import io.coppice.common.Figures;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -44,7 +44,7 @@ public final class LocalBaseline {
   private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
 
   private final PartnerHome home;
-  private final Log log;
+  private final EventLog log;
   private final SharedDevice device;
   private final Consumer<String> say;
   private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
@@ -55,7 +55,7 @@ public final class LocalBaseline {
   private Instant lastLook = Instant.now();
   private Duration pause = FIRST_PAUSE;
 
-  public LocalBaseline(PartnerHome home, Log log, SharedDevice device, Consumer<String> say) {
+  public LocalBaseline(PartnerHome home, EventLog log, SharedDevice device, Consumer<String> say) {
     this.home = home;
     this.log = log;
     this.device = device;
@@ -139,7 +139,8 @@ public final class LocalBaseline {
 
   private void test(RunView view, Dataset data, DifferencingGuard guard) {
     RunDefinition run = view.run();
-    Dataset fitted = UserError.reading("Your new data do not fit " + run.id(), () -> run.fit(data));
+    Dataset fitted =
+        UserError.reading("Your new data do not fit " + run.id(), () -> run.preprocess(data));
     Dataset fresh = guard.used(data, false);
     Dataset others = guard.used(fitted, true);
     int count = guard.used(fitted, false).size();

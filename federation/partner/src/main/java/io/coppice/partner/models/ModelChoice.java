@@ -34,7 +34,7 @@ record ModelChoice(
   private static final double MARGIN_ON_TRAINING_DATA = 0.05;
 
   /** Earlier models that count, too. Otherwise many small losses could add up. */
-  private static final int MOST_EARLIER = 12;
+  private static final int MAX_EARLIER = 12;
 
   /**
    * Stores the common model at once, and the adapted one when it is ready.
@@ -204,7 +204,7 @@ record ModelChoice(
     double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
     for (String name :
         Stream.concat(
-                Stream.of(best), store.before(best).limit(MOST_EARLIER).filter(this::isReadable))
+                Stream.of(best), store.before(best).limit(MAX_EARLIER).filter(this::isReadable))
             .toList()) {
       // An adapted model knows the training data by heart, and would never lose on them.
       Predictions earlier =

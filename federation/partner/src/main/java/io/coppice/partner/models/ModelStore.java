@@ -1,13 +1,13 @@
 package io.coppice.partner.models;
 
+import io.coppice.common.Failures;
+import io.coppice.common.Figures;
+import io.coppice.common.WholeFile;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.relay.Invitation;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
-import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -3,6 +3,9 @@ package io.coppice.partner.models;
 import static io.coppice.common.Preconditions.format;
 import static java.util.stream.Collectors.toSet;
 
+import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
+import io.coppice.common.WholeFile;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.RareValueSuppression;
@@ -18,12 +21,9 @@ import io.coppice.learning.training.Scores.Interval;
 import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.run.RunDefinition;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.InitialModel;
-import io.coppice.common.CoppiceVersion;
-import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
-import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,7 +71,7 @@ public record Personalisation(
           + " or add a column with times or with the ids of people.";
 
   /** Fewer other people cannot show what happens with the next one. */
-  private static final int LEAST_PEOPLE = 10;
+  private static final int MIN_PEOPLE = 10;
 
   /** Of the run's learning rate. Larger steps forget what the others have taught. */
   private static final double GENTLE = 0.2;
@@ -108,12 +108,12 @@ public record Personalisation(
       Dataset own,
       Optional<Dataset> test,
       Runnable pause) {
-    Dataset all = RareValueSuppression.withoutWildValues(run.fit(own));
+    Dataset all = RareValueSuppression.withoutWildValues(run.preprocess(own));
     Datasets.Parts parts = Datasets.holdOut(all);
     if (parts.test().size() == 0) {
       throw new DataFormatException("There are too few samples to set some aside for validation.");
     }
-    Dataset tested = test.map(run::fit).orElse(parts.test());
+    Dataset tested = test.map(run::preprocess).orElse(parts.test());
     Dataset train = test.isPresent() ? all : parts.train();
     if (run.algorithm().solvesHead()) {
       // Gradient steps would ruin a solved head. The shares of the classes need no evidence.
@@ -154,7 +154,7 @@ public record Personalisation(
     Scores known = scores(common, parts.test());
     double onKnown = known.of(known.outputs(trial.model(), common.mask()));
     double chance = 1 / Math.sqrt(parts.test().size()); // two standard errors of a score
-    boolean areTooFew = areOthers(tested, train) && tested.people() < LEAST_PEOPLE;
+    boolean areTooFew = areOthers(tested, train) && tested.people() < MIN_PEOPLE;
     BiPredicate<Optional<Interval>, Double> wins =
         (gain, score) ->
             !areTooFew
@@ -243,7 +243,7 @@ public record Personalisation(
   }
 
   /** The parameters that a partner alone would start from: none that others have trained. */
-  public static float[] initial(Log log, RunDefinition run) {
+  public static float[] initial(EventLog log, RunDefinition run) {
     return run.continuesFrom().isPresent() && !run.algorithm().solvesHead()
         ? run.initialParameters()
         : InitialModel.of(log, run);

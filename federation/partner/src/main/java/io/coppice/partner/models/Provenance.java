@@ -8,8 +8,8 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.partner.models.Origin.Trust;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.settings.KnownNetwork;
 import java.util.HashMap;
 import java.util.List;
@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * Taking part is another decision: noise protects records from any weights, so partners also train
  * from weights with a backdoor. No test on their data would find it.
  */
-public record Provenance(PartnerHome home, Log log) {
+public record Provenance(PartnerHome home, EventLog log) {
 
   /** Has the reason in one sentence. */
   static final class UnverifiedException extends Exception {

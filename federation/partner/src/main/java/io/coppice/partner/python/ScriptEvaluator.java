@@ -6,8 +6,8 @@ import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.EvaluationRecords;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.IgnoredLog;
-import io.coppice.run.log.Log;
 import io.coppice.run.log.RunRecords;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -24,12 +24,12 @@ import java.util.Set;
 
 /** {@code coppice.evaluate}: tests the models of a run with the operator's script. */
 final class ScriptEvaluator implements RunFollower.Listener {
-  private final Log log;
+  private final EventLog log;
   private final RunDefinition run;
   private final ScriptTrainer script;
   private final Set<Integer> evaluated = new HashSet<>();
 
-  ScriptEvaluator(Log log, RunDefinition run, ScriptTrainer script) {
+  ScriptEvaluator(EventLog log, RunDefinition run, ScriptTrainer script) {
     this.log = log;
     this.run = run;
     this.script = script;

@@ -10,9 +10,9 @@ import io.coppice.partner.models.Provenance;
 import io.coppice.partner.trainer.VerifiedWeights;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.EvidenceSource;
 import io.coppice.run.log.KafkaEvidence;
-import io.coppice.run.log.Log;
 import io.coppice.run.relay.Membership;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.LedgerEntry;
@@ -38,7 +38,7 @@ public final class ScriptReader {
   /** Empty for a bundle. */
   private final Optional<Membership> member;
 
-  private final Optional<Log> log;
+  private final Optional<EventLog> log;
 
   public ScriptReader(Pipe pipe, Pipe.Message task, PrintWriter out) {
     this.pipe = pipe;
@@ -56,7 +56,7 @@ public final class ScriptReader {
               + " make a bundle first: coppice audit export --dir %1$s --out evidence",
           directory);
     }
-    log = member.map(own -> Log.of(own.cluster()));
+    log = member.map(own -> EventLog.of(own.cluster()));
   }
 
   /** Does the task, and sends its result. */
@@ -166,7 +166,7 @@ public final class ScriptReader {
 
   private void evaluate(RunDefinition run) {
     ScriptEvaluator.check(run);
-    Log live =
+    EventLog live =
         log.orElseThrow(
             () ->
                 UserError.badInput(

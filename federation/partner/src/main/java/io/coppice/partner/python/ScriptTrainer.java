@@ -2,6 +2,7 @@ package io.coppice.partner.python;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Figures;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Metrics;
@@ -13,7 +14,6 @@ import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.log.EvaluationRecords;
-import io.coppice.common.Figures;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.TrainingRun;

@@ -27,12 +27,12 @@ final class HashedCohorts {
   /** Scripts were the first trainers, and their history must continue. */
   private static final String FILE = "samples-python";
 
-  private static final int LEAST = DisclosureLimits.LEAST_SAMPLES;
+  private static final int MIN = DisclosureLimits.MIN_SAMPLES;
   private static final Pattern NAME = Pattern.compile("[0-9a-f]{16}-\\d+");
   private static final SecureRandom SECRET = new SecureRandom();
 
   private final PartnerHome home;
-  private final CohortHistory history = new CohortHistory(LEAST, Stream.of());
+  private final CohortHistory history = new CohortHistory(MIN, Stream.of());
 
   /** By number in the history: a hash, and which copy of that sample it is. */
   private final Map<Integer, String> names = new HashMap<>();
@@ -67,12 +67,12 @@ final class HashedCohorts {
     if (waiting > 0) {
       say.accept(
           "%d of your %d samples wait until at least %d change at once, because comparing sums could otherwise reveal one."
-              .formatted(waiting, numbers.length, LEAST));
+              .formatted(waiting, numbers.length, MIN));
     } else if (2 * chosen.get(0, known).cardinality()
         < Math.min(numbers.length, last.cardinality())) {
       say.accept(
           "Most of your samples count as new. If you have only scaled them differently, the really new ones cannot be found: change at least %d at once."
-              .formatted(LEAST));
+              .formatted(MIN));
     }
     return IntStream.range(0, numbers.length).filter(i -> chosen.get(numbers[i])).toArray();
   }
@@ -98,7 +98,7 @@ final class HashedCohorts {
           AbsenceReason.DATA,
           "%s is damaged: delete it once at least %d of your samples have changed.",
           home.file(FILE),
-          LEAST);
+          MIN);
     }
     int number = history.number(name, name);
     names.put(number, name);

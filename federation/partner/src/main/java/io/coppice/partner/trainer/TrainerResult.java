@@ -10,7 +10,7 @@ import io.coppice.partner.models.Provenance;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.relay.RelayException;
@@ -47,7 +47,7 @@ public final class TrainerResult {
   /** The parts of a running partner. */
   public record Parts(
       PartnerHome home,
-      Log log,
+      EventLog log,
       ConsentPolicy consent,
       TrainerWorkload workload,
       AgentService agent,
@@ -55,7 +55,7 @@ public final class TrainerResult {
       Consumer<String> say) {}
 
   private final Parts partner;
-  private final Log log;
+  private final EventLog log;
   private final Optional<String> wanted;
   private final BiConsumer<String, float[]> taker;
   private final Set<RunDefinition> givenUp = new HashSet<>();

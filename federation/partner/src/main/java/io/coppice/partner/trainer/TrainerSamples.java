@@ -19,7 +19,7 @@ final class TrainerSamples {
   /**
    * So many may be left out as rare. Otherwise a small site would refuse, and reveal a rare class.
    */
-  private static final int RARE = 2 * RareValueSuppression.LEAST_PEOPLE;
+  private static final int RARE = 2 * RareValueSuppression.MIN_PEOPLE;
 
   private static final SecureRandom SECRET = new SecureRandom();
 

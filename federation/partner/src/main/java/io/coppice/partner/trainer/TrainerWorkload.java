@@ -11,7 +11,7 @@ import io.coppice.run.Device;
 import io.coppice.run.RefusedException;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
-import io.coppice.run.log.Log;
+import io.coppice.run.log.EventLog;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.privacy.Voucher;
 import io.coppice.run.user.UserError;
@@ -63,7 +63,7 @@ public final class TrainerWorkload implements Workload {
   }
 
   @Override
-  public Prepared prepare(Log log, RunDefinition run, AgentIdentity agent, Device device)
+  public Prepared prepare(EventLog log, RunDefinition run, AgentIdentity agent, Device device)
       throws InterruptedException {
     arrange(run); // first, because a run that does not fit must reserve no budget
     agent.consent().decideData(log, run, Optional.empty(), () -> false).enforce();
@@ -121,12 +121,12 @@ public final class TrainerWorkload implements Workload {
   }
 
   private final class Session implements Prepared, ClientWork {
-    private final Log log;
+    private final EventLog log;
     private final RunDefinition run;
     private final int sampleCount;
     private final TrainerWork work;
 
-    Session(Log log, RunDefinition run, int sampleCount, TrainerWork work) {
+    Session(EventLog log, RunDefinition run, int sampleCount, TrainerWork work) {
       this.log = log;
       this.run = run;
       this.sampleCount = sampleCount;

@@ -9,8 +9,8 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.training.Scores;
-import io.coppice.run.RunDefinition;
 import io.coppice.planner.RunDraft;
+import io.coppice.run.RunDefinition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -168,7 +168,7 @@ class PersonalisationTest {
 
   @Test
   void intervalCoversTheTrueGainNineteenTimesInTwenty() throws IOException {
-    Dataset all = run.fit(patients(10_000, true));
+    Dataset all = run.preprocess(patients(10_000, true));
     float[] worse = {1, 1, -1, -1, 0, 0};
     Scores ofAll = new Scores(all, run.architecture(), run.loss(), List.of());
     double truth =

@@ -40,14 +40,14 @@ final class Cifar10Reader {
       byte[] records = content(batch);
       for (int i = 0; i < records.length; i += RECORD) {
         labels.add(records[i] & 0xff);
-        all.write(records, i + 1, SHAPE.imageSize());
+        all.write(records, i + 1, SHAPE.sampleSize());
       }
     }
     String place = batches.getFirst().getParent() + ": ";
     return new Dataset(
         SHAPE,
         new Samples.OfBytes(
-            all.toByteArray(), SHAPE.imageSize(), Optional.of(PixelScaling.CIFAR10)),
+            all.toByteArray(), SHAPE.sampleSize(), Optional.of(PixelScaling.CIFAR10)),
         Labels.numbered(place, labels.build().toArray(), SHAPE.classes()));
   }
 

@@ -42,7 +42,7 @@ final class IdxReader {
     Arrays.setAll(values, i -> labelled.bytes()[i] & 0xff);
     Dataset.Shape shape = new Dataset.Shape(1, pixels.sizes()[1], pixels.sizes()[2], classes);
     Labels numbered = Labels.numbered(labels + ": ", values, classes);
-    return new Dataset(shape, new Samples.OfBytes(pixels.bytes(), shape.imageSize()), numbered);
+    return new Dataset(shape, new Samples.OfBytes(pixels.bytes(), shape.sampleSize()), numbered);
   }
 
   @SuppressWarnings("ArrayRecordComponent") // never compared

@@ -66,7 +66,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   private static final int OVERSAMPLING = 4;
 
   /** All usual sizes are scaled from the same pixels. */
-  private static final int LEAST_KEPT = OVERSAMPLING * Images.USUAL_MOST;
+  private static final int MIN_KEPT = OVERSAMPLING * Images.USUAL_MAX;
 
   public static ImageFile at(Path path, String name) {
     return new ImageFile(name, () -> Files.newInputStream(path));
@@ -118,7 +118,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
           ImageReadParam kept = reader.getDefaultReadParam();
           int step =
               Math.min(reader.getHeight(0), reader.getWidth(0))
-                  / Math.max(LEAST_KEPT, OVERSAMPLING * side);
+                  / Math.max(MIN_KEPT, OVERSAMPLING * side);
           if (step > 1 && reader.getFormatName().matches("(?i)jpe?g|png")) {
             kept.setSourceSubsampling(step, step, step / 2, step / 2);
           }

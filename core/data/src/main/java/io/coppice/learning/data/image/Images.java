@@ -2,6 +2,7 @@ package io.coppice.learning.data.image;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
@@ -10,12 +11,11 @@ import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.People;
 import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.SampleGroups;
 import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.image.ImageFile.Size;
 import io.coppice.learning.data.image.ImageFile.UnusableException;
-import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -39,7 +39,7 @@ import java.util.zip.CRC32;
 public final class Images implements Samples {
 
   /** Larger images are scaled down unless a run wants more: training would take too long. */
-  static final int USUAL_MOST = 128;
+  static final int USUAL_MAX = 128;
 
   /** Large photos get the size of their usual network at once, so they are decoded only once. */
   public static final int PHOTO_SIDE = 96;
@@ -56,7 +56,7 @@ public final class Images implements Samples {
   private static final int SCALING_SAMPLES = 1000;
 
   /** With a smaller one, the images of a partner with other light would become huge inputs. */
-  private static final double LEAST_DEVIATION = 0.1;
+  private static final double MIN_DEVIATION = 0.1;
 
   /**
    * An image in a file.
@@ -98,7 +98,7 @@ public final class Images implements Samples {
 
     static Result of(Sample sample, Size size) {
       try {
-        Image image = sample.file.decode(USUAL_MOST);
+        Image image = sample.file.decode(USUAL_MAX);
         CRC32 sum = new CRC32();
         sum.update(image.pixels());
         long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
@@ -164,7 +164,7 @@ public final class Images implements Samples {
    * @throws DataFormatException if none is left
    */
   public static Dataset read(
-      List<Sample> samples, BiFunction<int[], IntToLongFunction, People> grouping) {
+      List<Sample> samples, BiFunction<int[], IntToLongFunction, SampleGroups> grouping) {
     List<Size> sizes = samples.parallelStream().flatMap(Images::size).toList();
     Size size = usual(sizes);
     checkSize(samples.size(), 3 * size.height() * size.width());
@@ -182,7 +182,7 @@ public final class Images implements Samples {
     List<Sample> kept = good.stream().map(Result::sample).toList();
     long[] hashes = good.stream().mapToLong(Result::hash).toArray();
     int[] rows = kept.stream().mapToInt(Sample::row).toArray();
-    People people = grouping.apply(rows, i -> hashes[i]);
+    SampleGroups people = grouping.apply(rows, i -> hashes[i]);
     people.keepTogether(new VideoFrames(kept, pixels.high()));
     people.countAsOne(kept.stream().map(Sample::origin).toList());
     Labels found = labels.build();
@@ -194,7 +194,7 @@ public final class Images implements Samples {
 
   /** The same for images that name no people. */
   public static Dataset read(List<Sample> samples) {
-    return read(samples, (rows, content) -> new People(rows.length, content));
+    return read(samples, (rows, content) -> new SampleGroups(rows.length, content));
   }
 
   /**
@@ -286,10 +286,10 @@ public final class Images implements Samples {
     int height = median(sizes, Size::height);
     int width = median(sizes, Size::width);
     int longer = Math.max(height, width);
-    if (longer > USUAL_MOST && Math.min(height, width) >= Math.max(PHOTO_SIDE, longer / 2)) {
+    if (longer > USUAL_MAX && Math.min(height, width) >= Math.max(PHOTO_SIDE, longer / 2)) {
       return new Size(PHOTO_SIDE, PHOTO_SIDE);
     }
-    double scale = Math.min(1, (double) USUAL_MOST / longer);
+    double scale = Math.min(1, (double) USUAL_MAX / longer);
     return new Size(
         Math.max(1, (int) Math.round(height * scale)),
         Math.max(1, (int) Math.round(width * scale)));
@@ -334,8 +334,7 @@ public final class Images implements Samples {
   public PixelScaling usualScaling(Dataset data) {
     int step = 1 + data.size() / SCALING_SAMPLES;
     PixelScaling exact = Moments.of(data.where(i -> i % step == 0));
-    return new PixelScaling(
-        rounded(exact.means(), 0), rounded(exact.deviations(), LEAST_DEVIATION));
+    return new PixelScaling(rounded(exact.means(), 0), rounded(exact.deviations(), MIN_DEVIATION));
   }
 
   private static List<Double> rounded(List<Double> values, double least) {

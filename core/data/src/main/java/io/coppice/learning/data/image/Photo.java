@@ -1,10 +1,10 @@
 package io.coppice.learning.data.image;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.image.ImageFile.Size;
 import io.coppice.learning.data.image.ImageFile.UnusableException;
-import io.coppice.common.random.SplitMix64;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.ref.WeakReference;
@@ -39,7 +39,7 @@ public final class Photo {
       if (!isObject) {
         return photo.pixels().part(box);
       }
-      int scaled = side > Images.USUAL_MOST ? side : Images.PHOTO_SIDE;
+      int scaled = side > Images.USUAL_MAX ? side : Images.PHOTO_SIDE;
       return photo.pixels().part(box.crop(photo.box)).fitted(ImageFit.STRETCH, scaled, scaled);
     }
   }

@@ -1,7 +1,7 @@
 package io.coppice.learning.data.image;
 
-import io.coppice.learning.data.People;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.data.SampleGroups;
 import java.util.List;
 import java.util.function.IntToLongFunction;
 import java.util.regex.Matcher;
@@ -16,7 +16,7 @@ import java.util.stream.LongStream;
  * @param pixels image after image
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements People.Clips {
+record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements SampleGroups.Clips {
 
   /**
    * The first group is the clip: {@code yard_frame7.png}, {@code yard/frame7.png}, {@code

@@ -3,9 +3,9 @@ package io.coppice.learning.data.partition;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.learning.data.Dataset;
 import io.coppice.common.random.GammaSampler;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.data.Dataset;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.DoubleStream;

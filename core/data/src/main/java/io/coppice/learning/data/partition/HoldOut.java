@@ -1,7 +1,7 @@
 package io.coppice.learning.data.partition;
 
-import io.coppice.learning.data.Dataset;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.data.Dataset;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;

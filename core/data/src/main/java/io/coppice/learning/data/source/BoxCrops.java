@@ -1,5 +1,6 @@
 package io.coppice.learning.data.source;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.Box;
@@ -8,7 +9,6 @@ import io.coppice.learning.data.image.Images;
 import io.coppice.learning.data.image.Photo;
 import io.coppice.learning.data.source.BoxFormats.Mark;
 import io.coppice.learning.data.source.BoxFormats.Sheet;
-import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 final class BoxCrops {
 
   /** Pixels. A box whose longer side has fewer shows no shape. */
-  private static final int LEAST_SIDE = 6;
+  private static final int MIN_SIDE = 6;
 
   /** Data sets mark what their labellers have skipped with such a class. */
   private static final String SKIPPED = "(?i)don'?t.?care|ignored?(.?regions?)?";
@@ -117,7 +117,7 @@ final class BoxCrops {
         objects.isEmpty()
             ? shorter / (3 + random.nextInt(10))
             : Math.min(shorter / 3, objects.get(random.nextInt(objects.size())).longerSide());
-    return photo.box().background(Math.max(LEAST_SIDE, side), objects, random);
+    return photo.box().background(Math.max(MIN_SIDE, side), objects, random);
   }
 
   private static boolean hasSize(Sheet sheet) {
@@ -181,8 +181,8 @@ final class BoxCrops {
       fault = "whose class has no name";
     } else if (mark.isCrowd() || mark.className().matches(SKIPPED)) {
       fault = "marked as a crowd, or to be ignored";
-    } else if (box.longerSide() < LEAST_SIDE || Math.min(box.width(), box.height()) < 2) {
-      fault = "shorter than " + LEAST_SIDE + " pixels, or thinner than 2";
+    } else if (box.longerSide() < MIN_SIDE || Math.min(box.width(), box.height()) < 2) {
+      fault = "shorter than " + MIN_SIDE + " pixels, or thinner than 2";
     }
     if (!fault.isEmpty()) {
       tally.add("Skipped %s " + fault, "box", mark.place());

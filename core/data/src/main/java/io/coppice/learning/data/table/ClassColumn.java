@@ -25,12 +25,12 @@ record ClassColumn(Optional<Column> column, String remark) {
   static final List<String> USUAL = List.of("label", "labels", "class", "target");
 
   /** Columns with more values are rarely classes. */
-  private static final int MOST_CLASSES = 20;
+  private static final int MAX_CLASSES = 20;
 
   /** As in ImageNet. More numbers are no classes, whatever their title. */
-  private static final int MOST_NUMBERED = 1000;
+  private static final int MAX_NUMBERED = 1000;
 
-  private static final int MOST_SHOWN = 4;
+  private static final int MAX_SHOWN = 4;
 
   /** Characters. */
   private static final int LONGEST_LIST = 100;
@@ -74,7 +74,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     Optional<Column> usual = USUAL.stream().flatMap(n -> table.find(n).stream()).findFirst();
     if (usual.isPresent()) {
       List<Column> others =
-          few.stream().filter(c -> c != usual.get() && !Role.isBackground(c)).toList();
+          few.stream().filter(c -> c != usual.get() && !ColumnRole.isBackground(c)).toList();
       return new ClassColumn(
           usual,
           others.isEmpty()
@@ -89,7 +89,7 @@ record ClassColumn(Optional<Column> column, String remark) {
                   shown(others, Column::name),
                   quoted(others.getFirst())));
     }
-    if (few.size() == 1 && !Role.isBackground(few.getFirst())) {
+    if (few.size() == 1 && !ColumnRole.isBackground(few.getFirst())) {
       return new ClassColumn(
           Optional.of(few.getFirst()),
           format(
@@ -98,7 +98,7 @@ record ClassColumn(Optional<Column> column, String remark) {
               few.getFirst().name()));
     }
     Column likely =
-        few.stream().filter(column -> !Role.isBackground(column)).findFirst().orElse(last);
+        few.stream().filter(column -> !ColumnRole.isBackground(column)).findFirst().orElse(last);
     return unknown(
         "%s: Which column should the model predict? %s. Choose with --label %s",
         table.file(),
@@ -152,7 +152,8 @@ record ClassColumn(Optional<Column> column, String remark) {
   /** Many classes look like the names of things. */
   private static boolean mayBeLabel(Column column) {
     boolean repeatsWords = !column.isNumber() && column.different() < column.filled();
-    return column.role() == Role.VALUES || (column.role() == Role.THINGS && repeatsWords);
+    return column.role() == ColumnRole.VALUES
+        || (column.role() == ColumnRole.THINGS && repeatsWords);
   }
 
   /** Why a table cannot be learned. */
@@ -163,7 +164,7 @@ record ClassColumn(Optional<Column> column, String remark) {
   }
 
   private static String shown(List<Column> columns, Function<Column, String> description) {
-    int count = columns.size() <= MOST_SHOWN + 1 ? columns.size() : MOST_SHOWN;
+    int count = columns.size() <= MAX_SHOWN + 1 ? columns.size() : MAX_SHOWN;
     return columns.stream().limit(count).map(description).collect(Collectors.joining(", "))
         + (count < columns.size() ? " and " + (columns.size() - count) + " more" : "");
   }
@@ -175,8 +176,8 @@ record ClassColumn(Optional<Column> column, String remark) {
 
   private static boolean isPossible(Column column) {
     int values = column.different();
-    boolean isOther = column.role() == Role.PARTS || column.role() == Role.PEOPLE;
-    return !isOther && values >= 2 && values <= MOST_CLASSES && values * 2 <= column.size();
+    boolean isOther = column.role() == ColumnRole.PARTS || column.role() == ColumnRole.PEOPLE;
+    return !isOther && values >= 2 && values <= MAX_CLASSES && values * 2 <= column.size();
   }
 
   /** With its values, unless they are many or long. */
@@ -184,7 +185,7 @@ record ClassColumn(Optional<Column> column, String remark) {
     List<String> values =
         column.dictionary().stream().skip(1).sorted(Labels.BY_NUMBER_OR_NAME).toList();
     String list = String.join(", ", values);
-    return values.size() <= MOST_SHOWN && !column.role().isName() && list.length() <= LONGEST_LIST
+    return values.size() <= MAX_SHOWN && !column.role().isName() && list.length() <= LONGEST_LIST
         ? column.name() + " (" + list + ")"
         : column.name() + " (" + values.size() + " values)";
   }
@@ -220,16 +221,17 @@ record ClassColumn(Optional<Column> column, String remark) {
     }
     boolean areCodes =
         label.areWhole()
-            && label.different() <= MOST_NUMBERED
-            && (Role.namesClasses(label) || table.marked().equals(Optional.of(label.title())));
+            && label.different() <= MAX_NUMBERED
+            && (ColumnRole.namesClasses(label)
+                || table.marked().equals(Optional.of(label.title())));
     return Labels.areTooMany(label.different(), label.filled())
-        || (label.isNumber() && label.different() > MOST_CLASSES && !areCodes);
+        || (label.isNumber() && label.different() > MAX_CLASSES && !areCodes);
   }
 
   /** Says how a label of many numbers is read, and how to get the other reading. */
   void noteGuess(TableOptions options, Labels labels, Notes notes) {
     if (options.predict().isEmpty()
-        && labels.classes().size() > MOST_CLASSES
+        && labels.classes().size() > MAX_CLASSES
         && options.ranges().isEmpty()
         && column.orElseThrow().isNumber()) {
       notes.add(

@@ -1,7 +1,7 @@
 package io.coppice.learning.data.table;
 
-import io.coppice.learning.data.Notation;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.learning.data.Notation;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
@@ -27,10 +27,10 @@ final class Column {
   static final int EMPTY = 0;
 
   /** With more words, a column can only be numbers. Free texts need no memory for theirs. */
-  private static final int MOST_WORDS = Character.MAX_VALUE;
+  private static final int MAX_WORDS = Character.MAX_VALUE;
 
   /** With more different numbers, a column is no category. */
-  private static final int MOST_NUMBERS = 10_000;
+  private static final int MAX_NUMBERS = 10_000;
 
   /**
    * A value that stands for missing values is this far off, compared to the range of all others.
@@ -41,8 +41,8 @@ final class Column {
   private static final Set<Long> USUAL_CODES =
       Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
 
-  private static final int LEAST_CODES = 3;
-  private static final int LEAST_DIFFERENT = 10;
+  private static final int MIN_CODES = 3;
+  private static final int MIN_DIFFERENT = 10;
 
   private final String title;
   private String name;
@@ -65,7 +65,7 @@ final class Column {
   private boolean ascends = true;
 
   /** Null until somebody asks, because it depends on all cells. */
-  private Role role;
+  private ColumnRole role;
 
   /** Null until somebody asks, too. */
   private Set<Float> codes;
@@ -151,8 +151,8 @@ final class Column {
   private int newWord(String text, float number) {
     String word = plain(text, number);
     int id = ids.getOrDefault(word, dictionary.size());
-    int most = Float.isNaN(number) ? MOST_WORDS : MOST_NUMBERS;
-    keepsWords = keepsWords || (id >= most && Role.mayTellTime(name, dictionary.get(1)));
+    int most = Float.isNaN(number) ? MAX_WORDS : MAX_NUMBERS;
+    keepsWords = keepsWords || (id >= most && ColumnRole.mayTellTime(name, dictionary.get(1)));
     if (id == dictionary.size() && id >= most && !keepsWords) {
       ids = Map.of();
       words = new int[0];
@@ -317,15 +317,14 @@ final class Column {
           .forEach(this::addCode);
       DoubleStream.of(range.getMin(), range.getMax())
           .filter(
-              end ->
-                  different() >= LEAST_DIFFERENT && isFar(end, numbersExcept(x -> x == end), FAR))
+              end -> different() >= MIN_DIFFERENT && isFar(end, numbersExcept(x -> x == end), FAR))
           .forEach(this::addCode);
     }
     return codes;
   }
 
   private void addCode(double code) {
-    if (numbers().filter(x -> x == code).count() >= LEAST_CODES) {
+    if (numbers().filter(x -> x == code).count() >= MIN_CODES) {
       codes.add((float) code);
     }
   }
@@ -347,13 +346,13 @@ final class Column {
     return distance > ranges * (others.getMax() - others.getMin());
   }
 
-  Role role() {
-    role = role == null ? Role.of(this) : role;
+  ColumnRole role() {
+    role = role == null ? ColumnRole.of(this) : role;
     return role;
   }
 
   /** Overrides the guess. */
-  void setRole(Role given) {
+  void setRole(ColumnRole given) {
     role = given;
   }
 }

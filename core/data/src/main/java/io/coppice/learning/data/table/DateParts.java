@@ -32,7 +32,7 @@ final class DateParts {
 
     /** What titles of one date have in common, such as "arrival"; empty for another title. */
     Optional<String> rest(Column column) {
-      String title = Role.title(column.title());
+      String title = ColumnRole.title(column.title());
       String rest = title.replaceFirst("\\b(" + words + ")\\b", "").strip();
       return rest.equals(title) ? Optional.empty() : Optional.of(rest);
     }
@@ -99,7 +99,7 @@ final class DateParts {
       }
       dates.add(isKnown ? time.toString() : "", Float.NaN);
     }
-    dates.setRole(Role.DATES);
+    dates.setRole(ColumnRole.DATES);
     return dates;
   }
 

@@ -12,7 +12,7 @@ import java.util.Optional;
 public final class Drift {
 
   /** Fewer samples say nothing about a distribution. */
-  public static final int LEAST_SAMPLES = 30;
+  public static final int MIN_SAMPLES = 30;
 
   /** The standardised mean difference that counts as drift: Cohen's medium effect. */
   private static final double MEDIUM = 0.5;
@@ -50,7 +50,7 @@ public final class Drift {
       Feature.Number trained = mean.trained;
       double samples = (double) mean.found.getCount() / window;
       double shift = Math.abs(mean.found.getAverage() - trained.mean()) / trained.deviation();
-      if (samples >= LEAST_SAMPLES && shift > MEDIUM + 2 / Math.sqrt(samples)) {
+      if (samples >= MIN_SAMPLES && shift > MEDIUM + 2 / Math.sqrt(samples)) {
         drifted.add(
             "%s from %s to %s"
                 .formatted(

@@ -30,8 +30,8 @@ import org.dhatim.fastexcel.reader.Sheet;
 /** A sheet of an Excel file. */
 record ExcelSheet(Path file, String name) implements Lines {
 
-  private static final int MOST_COLUMNS = 16_384;
-  private static final double MOST_BYTES = 4e9;
+  private static final int MAX_COLUMNS = 16_384;
+  private static final double MAX_BYTES = 4e9;
 
   private static final byte[] ZIP = {'P', 'K', 3, 4};
 
@@ -68,7 +68,7 @@ record ExcelSheet(Path file, String name) implements Lines {
 
   private static void checkSums(Path file) throws IOException {
     try (ZipFile zip = new ZipFile(file.toFile())) {
-      if (zip.stream().mapToDouble(ZipEntry::getSize).sum() > MOST_BYTES) {
+      if (zip.stream().mapToDouble(ZipEntry::getSize).sum() > MAX_BYTES) {
         throw new DataFormatException("%s unpacks to more than 4 GB; save it as CSV.", file);
       }
       for (ZipEntry entry : Collections.list(zip.entries())) {
@@ -111,9 +111,9 @@ record ExcelSheet(Path file, String name) implements Lines {
   }
 
   private Line line(Row row) {
-    if (row.getCellCount() > MOST_COLUMNS) {
+    if (row.getCellCount() > MAX_COLUMNS) {
       throw new DataFormatException(
-          "%s:%d has more columns than Excel allows, %d.", file, row.getRowNum(), MOST_COLUMNS);
+          "%s:%d has more columns than Excel allows, %d.", file, row.getRowNum(), MAX_COLUMNS);
     }
     Stream<Optional<Cell>> cells =
         IntStream.range(0, row.getCellCount()).mapToObj(row::getOptionalCell);

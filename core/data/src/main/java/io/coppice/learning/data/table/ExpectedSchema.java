@@ -82,7 +82,9 @@ public final class ExpectedSchema {
     for (Column column : table.map(Table::columns).orElse(List.of())) {
       TableSamples rows = TableSamples.of(data).orElseThrow();
       boolean isUnread =
-          column.role() != Role.VALUES && !isLabel(column) && column.isMostlyFilled(firstRows);
+          column.role() != ColumnRole.VALUES
+              && !isLabel(column)
+              && column.isMostlyFilled(firstRows);
       Kind kind =
           !rows.table().isInFile(column)
               ? Kind.MISSING
@@ -125,7 +127,7 @@ public final class ExpectedSchema {
             .collect(Collectors.groupingBy(Map.Entry::getKey, Collectors.counting()));
     double least =
         Math.max(
-            RareValueSuppression.LEAST_PEOPLE,
+            RareValueSuppression.MIN_PEOPLE,
             DataSpec.USUAL_LEFT_OUT * Arrays.stream(persons).distinct().count());
     return counts.keySet().stream()
         .filter(name -> !name.isEmpty() && counts.get(name) >= least)

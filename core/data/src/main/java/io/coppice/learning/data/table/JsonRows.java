@@ -31,7 +31,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
   private static final ObjectMapper MAPPER = new ObjectMapper();
 
   /** As in text files. */
-  private static final int MOST_KEYS = 16_384;
+  private static final int MAX_KEYS = 16_384;
 
   /**
    * @param isAlone false for one of several files, which may well hold a single record
@@ -45,8 +45,8 @@ record JsonRows(Path file, List<String> keys) implements Lines {
         count++;
         hasGroups |= row.valueStream().anyMatch(JsonNode::isContainerNode);
         keys.addAll(flat("", row).keySet());
-        if (keys.size() > MOST_KEYS) {
-          throw new DataFormatException("%s has more than %,d keys.", file, MOST_KEYS);
+        if (keys.size() > MAX_KEYS) {
+          throw new DataFormatException("%s has more than %,d keys.", file, MAX_KEYS);
         }
       }
     }

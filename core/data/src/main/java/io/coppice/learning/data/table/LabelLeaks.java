@@ -2,13 +2,13 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
-import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -41,7 +41,7 @@ public final class LabelLeaks {
   private static final int CHANCE = 1000;
 
   /** Larger tables are sampled. */
-  private static final int MOST_CELLS = 2_000_000;
+  private static final int MAX_CELLS = 2_000_000;
 
   /** Characters. The advice names all columns anyway. */
   private static final int WIDTH = 100;
@@ -62,7 +62,7 @@ public final class LabelLeaks {
     this.rows = rows;
     this.isNumber = data.target().isPresent();
     this.enough = Math.log((double) CHANCE * columns);
-    this.labels = IntStream.range(0, data.size()).mapToDouble(data::wanted).toArray();
+    this.labels = IntStream.range(0, data.size()).mapToDouble(data::targetValue).toArray();
     if (isNumber) {
       double[] sorted = Arrays.stream(labels).sorted().toArray();
       Arrays.setAll(labels, i -> below(sorted, labels[i]) + below(sorted, Math.nextUp(labels[i])));
@@ -74,7 +74,7 @@ public final class LabelLeaks {
     this.samples =
         Arrays.stream(new SplitMix64(0).permutation(first.length))
             .filter(i -> !isFixed || first[i] == i)
-            .limit(Math.max(2000, MOST_CELLS / columns))
+            .limit(Math.max(2000, MAX_CELLS / columns))
             .toArray();
   }
 
@@ -90,7 +90,7 @@ public final class LabelLeaks {
     for (String name : columns) {
       table
           .flatMap(own -> own.table().find(name))
-          .filter(column -> column.role() == Role.VALUES)
+          .filter(column -> column.role() == ColumnRole.VALUES)
           .filter(column -> column != clock) // always known in time
           .ifPresent(column -> check.leak(column).ifPresent(how -> found.put(name, how)));
     }
@@ -208,7 +208,7 @@ public final class LabelLeaks {
 
   private Optional<String> predicts(List<int[]> cells, double least) {
     int[] all = cells.stream().flatMapToInt(Arrays::stream).toArray();
-    if (all.length < RareValueSuppression.LEAST_COUNTED) {
+    if (all.length < RareValueSuppression.MIN_COUNTED) {
       return Optional.empty();
     }
     return isNumber ? explains(cells, all, least) : classifies(cells, all, least);

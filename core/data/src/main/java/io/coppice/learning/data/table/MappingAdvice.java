@@ -28,7 +28,7 @@ import java.util.stream.IntStream;
 public final class MappingAdvice {
 
   /** More unknown words are no other spelling, but another column. */
-  private static final int MOST_WORDS = 20;
+  private static final int MAX_WORDS = 20;
 
   /** Two classes are told apart by their frequency if one is this much more frequent. */
   private static final double CLEARLY_MORE = 1.5;
@@ -47,7 +47,7 @@ public final class MappingAdvice {
         .column()
         .filter(_ -> !table.mapping().isForNewRows())
         .ifPresent(spare::remove);
-    spare.removeIf(column -> column.role() != Role.VALUES || !table.isInFile(column));
+    spare.removeIf(column -> column.role() != ColumnRole.VALUES || !table.isInFile(column));
     Map<Feature, Column> guessed = new LinkedHashMap<>();
     pair(sought, spare, (feature, column) -> hasTitle(column, feature.name()), guessed);
     pair(sought, spare, (feature, column) -> hasValues(column, feature, table), guessed);
@@ -114,7 +114,7 @@ public final class MappingAdvice {
   static List<String> frequent(Column column) {
     Map<String, Integer> counts = column.counts();
     return counts.keySet().stream()
-        .filter(word -> counts.get(word) >= RareValueSuppression.LEAST_PEOPLE)
+        .filter(word -> counts.get(word) >= RareValueSuppression.MIN_PEOPLE)
         .sorted(Labels.BY_NUMBER_OR_NAME)
         .toList();
   }
@@ -134,7 +134,7 @@ public final class MappingAdvice {
     Map<String, String> mapped = translation(column);
     List<String> words =
         frequent(column.original()).stream().filter(w -> !known.contains(mapped.get(w))).toList();
-    return words.size() > MOST_WORDS ? List.of() : words;
+    return words.size() > MAX_WORDS ? List.of() : words;
   }
 
   /** Pairs such as {@code female} and {@code f}, among the listed words that the column lacks. */

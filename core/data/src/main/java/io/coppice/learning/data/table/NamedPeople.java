@@ -1,12 +1,12 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Moments;
-import io.coppice.learning.data.People;
 import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.SampleGroups;
 import io.coppice.learning.data.Timeline;
 import io.coppice.learning.data.image.Images;
-import io.coppice.common.random.SplitMix64;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Samples that belong together because a column gives them the same name. */
-public final class NamedPeople extends People {
+public final class NamedPeople extends SampleGroups {
 
   /** Windows of a time series overlap their neighbours, so they are divided in blocks. */
   private static final int BLOCKS = 50;
@@ -56,7 +56,7 @@ public final class NamedPeople extends People {
   }
 
   /** For images whose paths may name people. */
-  public static People ofImages(
+  public static SampleGroups ofImages(
       List<Images.Sample> samples, int[] rows, IntToLongFunction content) {
     // A class that is a person must not stay together.
     boolean arePeople = inPaths(samples.stream().map(Images.Sample::className)).missing() == 0;
@@ -70,17 +70,21 @@ public final class NamedPeople extends People {
     Comparator<Column> sparseLast =
         Comparator.comparing(
             column ->
-                column.role() != Role.TOGETHER
-                    && column.missing() > LEAST_GROUPS * column.different());
+                column.role() != ColumnRole.TOGETHER
+                    && column.missing() > MIN_GROUPS * column.different());
     // Nor must five school subjects take the place of many students.
     boolean areMany =
         names.stream()
-            .anyMatch(column -> column.role() == Role.PEOPLE && column.different() >= Role.MANY);
+            .anyMatch(
+                column ->
+                    column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY);
     return names.stream()
         .filter(NamedPeople::namesPeople)
         .filter(
             column ->
-                !areMany || column.role() == Role.TOGETHER || column.different() >= LEAST_GROUPS)
+                !areMany
+                    || column.role() == ColumnRole.TOGETHER
+                    || column.different() >= MIN_GROUPS)
         .sorted(sparseLast)
         .findFirst();
   }
@@ -88,7 +92,7 @@ public final class NamedPeople extends People {
   /** A column with the names in paths such as {@code patient7/1.png}, one for each row. */
   static Column inPaths(Stream<String> paths) {
     Column column = new Column("person in the file's path", true);
-    column.setRole(Role.THINGS);
+    column.setRole(ColumnRole.THINGS);
     paths
         .map(IN_PATH::matcher)
         .forEach(name -> column.add(name.find() ? name.group() : "", Float.NaN));
@@ -100,17 +104,17 @@ public final class NamedPeople extends People {
    * group does not count, or one person with many rows would turn all rows into people.
    */
   private static boolean namesPeople(Column column) {
-    if (column.role() != Role.THINGS) {
+    if (column.role() != ColumnRole.THINGS) {
       return true;
     }
     List<Integer> sizes =
         column.counts().values().stream().sorted(Comparator.reverseOrder()).toList();
-    if (Role.namesPlaces(column) || sizes.size() < LEAST_GROUPS || sizes.getFirst() == 1) {
+    if (ColumnRole.namesPlaces(column) || sizes.size() < MIN_GROUPS || sizes.getFirst() == 1) {
       return false;
     }
     int second = sizes.get(1);
-    return sizes.size() >= Role.MANY
-        || second <= (column.size() - sizes.getFirst() + second) / LEAST_GROUPS;
+    return sizes.size() >= ColumnRole.MANY
+        || second <= (column.size() - sizes.getFirst() + second) / MIN_GROUPS;
   }
 
   @Override
@@ -173,7 +177,7 @@ public final class NamedPeople extends People {
     boolean areNamed = false;
     for (Column column : names) {
       boolean repeats = column.different() > 1 && column.different() < column.filled();
-      if (repeats && Role.namesPlaces(column)) {
+      if (repeats && ColumnRole.namesPlaces(column)) {
         notes.addItem(
             "Training and test data share the places in %s. If such a column identifies people, add"
                 + " 'together: COLUMN' to data.yaml.",
@@ -223,9 +227,9 @@ public final class NamedPeople extends People {
             .flatMap(own -> own.columns().stream())
             .filter(
                 column ->
-                    column.role() == Role.VALUES
+                    column.role() == ColumnRole.VALUES
                         && column.isNumber()
-                        && column.different() > RareValueSuppression.LEAST_COUNTED)
+                        && column.different() > RareValueSuppression.MIN_COUNTED)
             .toList();
     long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
     return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted

@@ -97,8 +97,8 @@ public final class NewRows {
   }
 
   /** Why the prediction for a sample deserves less trust. */
-  public List<String> doubts(int sample) {
-    return encoder.doubts(rows(sample));
+  public List<String> warnings(int sample) {
+    return encoder.warnings(rows(sample));
   }
 
   /** Sentences on columns whose mean has drifted, and on those that cannot be copied. */

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 final class OutlierCheck {
 
   /** Fewer values are outliers, not a second unit. */
-  private static final int LEAST = 5;
+  private static final int MIN = 5;
 
   /** Pounds are 2.2 times kilograms. Like the next one, this is the logarithm of a factor. */
   private static final double JUMP = Math.log(2);
@@ -33,7 +33,7 @@ final class OutlierCheck {
   /** The values on both sides of a jump are this many deviations apart. */
   private static final double APART = 2;
 
-  private static final int MOST_LINES = 2;
+  private static final int MAX_LINES = 2;
 
   private final Table table;
   private final Column column;
@@ -57,14 +57,14 @@ final class OutlierCheck {
   /** Adds what it finds to the table's notes. */
   static void note(Table table, ClassColumn label) {
     Optional<Column> classes =
-        label.column().filter(column -> column.different() <= RareValueSuppression.LEAST_COUNTED);
+        label.column().filter(column -> column.different() <= RareValueSuppression.MIN_COUNTED);
     Notes notes = table.notes();
     for (Column column : table.columns()) {
-      if (column.role() == Role.VALUES
+      if (column.role() == ColumnRole.VALUES
           && column.isNumber()
           && !DateParts.isOne(column)
-          && column.different() > LEAST
-          && column.filled() >= RareValueSuppression.LEAST_COUNTED) {
+          && column.different() > MIN
+          && column.filled() >= RareValueSuppression.MIN_COUNTED) {
         OutlierCheck values = new OutlierCheck(table, column, classes);
         values
             .twoUnits()
@@ -99,14 +99,14 @@ final class OutlierCheck {
 
   private String lines(int[] some) {
     return Arrays.stream(some)
-            .limit(MOST_LINES)
+            .limit(MAX_LINES)
             .mapToObj(table::line)
             .collect(Collectors.joining(", "))
-        + (some.length <= MOST_LINES ? "" : ", ...");
+        + (some.length <= MAX_LINES ? "" : ", ...");
   }
 
   private Optional<String> twoUnits() {
-    return rows.length < RareValueSuppression.LEAST_COUNTED
+    return rows.length < RareValueSuppression.MIN_COUNTED
         ? Optional.empty()
         : jump().or(this::twoRanges).map(where -> column.name() + " (" + where + ")");
   }
@@ -127,11 +127,11 @@ final class OutlierCheck {
       }
     }
     int at = best;
-    if (at < 2 * LEAST || at > size - 2 * LEAST) {
+    if (at < 2 * MIN || at > size - 2 * MIN) {
       return Optional.empty();
     }
     double step = mean(at, size) - mean(0, at);
-    double nearby = mean(at, at + LEAST) - mean(at - LEAST, at);
+    double nearby = mean(at, at + MIN) - mean(at - MIN, at);
     double rest = Arrays.stream(logs).map(x -> (x - mean) * (x - mean)).sum() / size - explained;
     boolean jumps =
         Math.abs(step) >= JUMP
@@ -146,7 +146,7 @@ final class OutlierCheck {
   /** The rows of two laboratories may be mixed. */
   private Optional<String> twoRanges() {
     double[] sorted = Arrays.stream(logs).sorted().toArray();
-    for (int at = LEAST; at <= sorted.length - LEAST; at++) {
+    for (int at = MIN; at <= sorted.length - MIN; at++) {
       if (sorted[at] - sorted[at - 1] < WIDE) {
         continue;
       }
@@ -171,8 +171,7 @@ final class OutlierCheck {
         IntStream.range(0, rows.length).filter(isOdd.negate()).map(i -> rows[i]).toArray();
     return Stream.of(odd, usual)
             .allMatch(
-                side ->
-                    Arrays.stream(column.numbers(side)).distinct().limit(LEAST).count() == LEAST)
+                side -> Arrays.stream(column.numbers(side)).distinct().limit(MIN).count() == MIN)
         && classes.map(label -> overlap(label, odd, usual) > 0.2).orElse(true);
   }
 

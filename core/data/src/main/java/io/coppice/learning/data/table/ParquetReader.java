@@ -108,11 +108,11 @@ final class ParquetReader {
    * does so in a thread of its own that nobody can interrupt, so the file itself has to refuse.
    */
   private record Guarded(InputFile file, AtomicInteger emptyReads) implements InputFile {
-    private static final int MOST_EMPTY_READS = 100_000;
+    private static final int MAX_EMPTY_READS = 100_000;
 
     @Override
     public ByteBuffer readRange(long offset, int length) throws IOException {
-      if (length == 0 && emptyReads.incrementAndGet() > MOST_EMPTY_READS) {
+      if (length == 0 && emptyReads.incrementAndGet() > MAX_EMPTY_READS) {
         throw new EOFException();
       }
       return file.readRange(offset, length);

@@ -9,10 +9,13 @@ import java.util.Map;
  * @param cells by the model's name of their column
  * @param others the fields that the model does not read, as they came
  * @param absent the model's columns that the record lacks; they count as missing values
- * @param doubts why the record may have been misread
+ * @param warnings why the record may have been misread
  */
 public record Row(
-    Map<String, Cell> cells, Map<String, Object> others, List<String> absent, List<String> doubts) {
+    Map<String, Cell> cells,
+    Map<String, Object> others,
+    List<String> absent,
+    List<String> warnings) {
 
   /**
    * @param text empty for a missing value

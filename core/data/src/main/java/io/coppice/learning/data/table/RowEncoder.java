@@ -76,24 +76,24 @@ public final class RowEncoder {
   }
 
   /** Why the prediction deserves less trust, such as {@code age is not a number}. */
-  public List<String> doubts(List<Row> rows) {
-    Set<String> doubts = new LinkedHashSet<>();
+  public List<String> warnings(List<Row> rows) {
+    Set<String> warnings = new LinkedHashSet<>();
     if (missing(rows) > 0.5) {
-      doubts.add("most values are missing");
+      warnings.add("most values are missing");
     }
     for (Row row : rows) {
-      doubts.addAll(row.doubts());
+      warnings.addAll(row.warnings());
       if (!row.absent().isEmpty()) {
-        doubts.add("has no field " + DataSpec.listed(row.absent()));
+        warnings.add("has no field " + DataSpec.listed(row.absent()));
       }
       for (Feature feature : model.columns()) {
         String doubt = doubt(feature, row.cell(feature.name()));
         if (!doubt.isEmpty()) {
-          doubts.add(feature.name() + " " + doubt);
+          warnings.add(feature.name() + " " + doubt);
         }
       }
     }
-    return new ArrayList<>(doubts);
+    return new ArrayList<>(warnings);
   }
 
   private String doubt(Feature feature, Cell cell) {

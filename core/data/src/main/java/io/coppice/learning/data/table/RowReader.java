@@ -133,7 +133,7 @@ public final class RowReader {
       return notation.get().number(text);
     }
     if (Float.compare(point, comma) != 0) {
-      row.doubts().add(column.name() + " was read as " + Notation.plain(point));
+      row.warnings().add(column.name() + " was read as " + Notation.plain(point));
     }
     return point;
   }

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 public final class RowWindows {
 
   /** Beyond this, the series that has been silent longest starts again. */
-  private static final int MOST_SERIES = 10_000;
+  private static final int MAX_SERIES = 10_000;
 
   private record Entry(Row row, long position, double time) {}
 
@@ -65,7 +65,7 @@ public final class RowWindows {
     }
     hasHadNames |= !names.isEmpty();
     if (key.isEmpty()) {
-      row.doubts().add("has no key, so other partitions may have rows of its window");
+      row.warnings().add("has no key, so other partitions may have rows of its window");
     }
     String name =
         own.isEmpty() ? key.orElse("") : own.stream().sorted().map(fields::get).toList().toString();
@@ -74,13 +74,13 @@ public final class RowWindows {
     if (!rows.isEmpty() && time < rows.getLast().time) {
       rows.clear();
     } else if (!rows.isEmpty() && time == rows.getLast().time && own.isEmpty()) {
-      row.doubts().add(clock.orElseThrow() + " repeats, so the window may mix several series");
+      row.warnings().add(clock.orElseThrow() + " repeats, so the window may mix several series");
     }
     rows.add(new Entry(row, position, time));
     if (rows.size() > length) {
       rows.remove();
     }
-    if (series.size() > MOST_SERIES) {
+    if (series.size() > MAX_SERIES) {
       series.remove(series.keySet().iterator().next());
     }
     return rows.stream().map(Entry::row).toList();
@@ -91,9 +91,10 @@ public final class RowWindows {
     if (length > 1 && !fields.keySet().equals(titles)) {
       titles = Set.copyOf(fields.keySet());
       names = likeliest(matching(fields, this::namesSeries), fields);
-      ids = options.together().isPresent() ? List.of() : matching(fields, Role::isId);
+      ids = options.together().isPresent() ? List.of() : matching(fields, ColumnRole::isId);
       clock =
-          matching(fields, title -> Role.isClock(title, String.valueOf(fields.get(title)))).stream()
+          matching(fields, title -> ColumnRole.isClock(title, String.valueOf(fields.get(title))))
+              .stream()
               .findFirst();
     }
     return names.isEmpty() && !hasHadNames && key.orElse("").isEmpty() ? ids : names;
@@ -105,7 +106,7 @@ public final class RowWindows {
   private List<String> likeliest(List<String> found, Map<String, ?> fields) {
     Predicate<String> isName =
         title -> !(reader.column(title, fields).orElse(null) instanceof Feature.Number);
-    return Stream.of(isName.and(Role::isPerson), isName)
+    return Stream.of(isName.and(ColumnRole::isPerson), isName)
         .map(kind -> found.stream().filter(kind).toList())
         .filter(some -> !some.isEmpty())
         .findFirst()
@@ -123,7 +124,7 @@ public final class RowWindows {
     return options
         .together()
         .map(name -> name.equalsIgnoreCase(title) || name.equalsIgnoreCase(inner))
-        .orElseGet(() -> Role.namesSeries(inner));
+        .orElseGet(() -> ColumnRole.namesSeries(inner));
   }
 
   private static double time(Object cell) {

@@ -54,7 +54,7 @@ public final class SchemaSkew {
       Optional<Column> column =
           TableSamples.of(data)
               .flatMap(rows -> rows.table().find(feature.name()))
-              .filter(own -> own.role() == Role.VALUES);
+              .filter(own -> own.role() == ColumnRole.VALUES);
       if (column.isPresent()
           && feature instanceof Feature.Category(String name, List<String> values)) {
         Vocabulary known = new Vocabulary(values);
@@ -85,30 +85,30 @@ public final class SchemaSkew {
   }
 
   static List<String> of(Table table, List<Feature> columns) {
-    Notes doubts = new Notes();
+    Notes warnings = new Notes();
     for (Feature feature : columns) {
       Column column = table.column(feature.name());
-      if (column.role() == Role.PEOPLE) {
-        doubts.warnItem("The run learns from columns that identify people: %s.", column.name());
+      if (column.role() == ColumnRole.PEOPLE) {
+        warnings.warnItem("The run learns from columns that identify people: %s.", column.name());
       }
       switch (feature) {
-        case Feature.Number number -> compare(number, column.numbers(table.allRows()), doubts);
-        case Feature.Category category -> compare(category, column, doubts);
+        case Feature.Number number -> compare(number, column.numbers(table.allRows()), warnings);
+        case Feature.Category category -> compare(category, column, warnings);
       }
     }
-    return doubts.list();
+    return warnings.list();
   }
 
-  private static void compare(Feature.Number run, double[] numbers, Notes doubts) {
+  private static void compare(Feature.Number run, double[] numbers, Notes warnings) {
     if (numbers.length == 0) {
-      doubts.warnItem(
+      warnings.warnItem(
           "These columns have no numbers here, so the run's mean is used in every row: %s.",
           run.name());
       return;
     }
     // The run's figures leave out wild values, too.
     double[] usual =
-        numbers.length < RareValueSuppression.LEAST_COUNTED
+        numbers.length < RareValueSuppression.MIN_COUNTED
             ? numbers
             : Moments.withoutWild(numbers, LongStream.range(0, numbers.length).toArray());
     double mean = Arrays.stream(usual).average().orElseThrow();
@@ -116,25 +116,25 @@ public final class SchemaSkew {
     double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
     if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {
-      doubts.warnItem(
+      warnings.warnItem(
           "These means are far from the run's, so check for another unit or decimal mark: %s.",
           format(
               "%s (%s here, %s in the run)",
               run.name(), Notation.plain(mean, 3), Notation.plain(run.mean(), 3)));
     } else {
-      run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, doubts));
+      run.ramps().ifPresent(ramps -> compare(run.name(), ramps.knots(), numbers, warnings));
     }
   }
 
   /** Ramps do not extrapolate, and a series keeps its knots. */
-  private static void compare(String name, List<Double> knots, double[] numbers, Notes doubts) {
+  private static void compare(String name, List<Double> knots, double[] numbers, Notes warnings) {
     double margin = BEYOND * (knots.getLast() - knots.getFirst());
     long beyond =
         Arrays.stream(numbers)
             .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
             .count();
     if (beyond > BEYOND * numbers.length) {
-      doubts.warnItem(
+      warnings.warnItem(
           "Many values are well outside the model's range, and are clipped to it: %s. Only a new"
               + " model, trained without --from, gets a new range.",
           format(
@@ -152,10 +152,10 @@ public final class SchemaSkew {
   }
 
   /** Others may read an agent's log, so this shows none of its words. */
-  private static void compare(Feature.Category run, Column column, Notes doubts) {
+  private static void compare(Feature.Category run, Column column, Notes warnings) {
     int unknown = column.count(Predicate.not(new Vocabulary(run.values())::contains));
     if (hasManyUnknown(column, new Vocabulary(run.values()))) {
-      doubts.addItem(
+      warnings.addItem(
           UNKNOWN + "%s.",
           format(
               "%s (%,d of %,d; it knows %s)",

@@ -230,7 +230,7 @@ public final class Table {
                     column ->
                         options.window() > 1
                             || DateParts.isOne(column)
-                            || !Role.isSurvivalTime(column, columns()))
+                            || !ColumnRole.isSurvivalTime(column, columns()))
                 .toList(),
             notes);
     time.ifPresent(
@@ -296,9 +296,9 @@ public final class Table {
 
   private Column newColumn(String name) {
     boolean isChosen = options.together().equals(Optional.of(name));
-    Column column = new Column(name, mayNameImages || isChosen || Role.mayName(name));
+    Column column = new Column(name, mayNameImages || isChosen || ColumnRole.mayName(name));
     if (isChosen || options.keep().contains(name)) {
-      column.setRole(isChosen ? Role.TOGETHER : Role.VALUES);
+      column.setRole(isChosen ? ColumnRole.TOGETHER : ColumnRole.VALUES);
     }
     return column;
   }
@@ -321,11 +321,12 @@ public final class Table {
         .filter(
             column ->
                 column.role().isName()
-                    || (options.keep().contains(column.title()) && Role.surelyNamesPeople(column)))
+                    || (options.keep().contains(column.title())
+                        && ColumnRole.surelyNamesPeople(column)))
         .filter(column -> column.filled() > 0 && column != label.column().orElse(null))
         .sorted(
             Comparator.comparing(
-                    (Column column) -> column.role().isName() ? column.role() : Role.PEOPLE)
+                    (Column column) -> column.role().isName() ? column.role() : ColumnRole.PEOPLE)
                 .thenComparing(column -> column.different() + column.missing()))
         .toList();
   }

@@ -89,7 +89,7 @@ record TableInputs(
     for (int f = 0; f < wanted.size(); f++) {
       if (wanted.get(f) instanceof Feature.Category category) {
         merged.set(f, new ArrayList<>());
-        boolean mayName = Role.mayHavePseudonyms(columns.get(f));
+        boolean mayName = ColumnRole.mayHavePseudonyms(columns.get(f));
         long changed = 0;
         for (int i = 0; i < length; i++) {
           int[] found = inputsOf(samples, f, i);
@@ -210,11 +210,11 @@ record TableInputs(
     int[] before = people(found, persons, inputs);
     int[] moves =
         IntStream.range(0, inputs)
-            .map(i -> before[i] < RareValueSuppression.LEAST_PEOPLE ? other : i)
+            .map(i -> before[i] < RareValueSuppression.MIN_PEOPLE ? other : i)
             .toArray();
     int[] after =
         people(Arrays.stream(found).map(input -> moves[input]).toArray(), persons, inputs);
-    if (after[other] >= RareValueSuppression.LEAST_PEOPLE) {
+    if (after[other] >= RareValueSuppression.MIN_PEOPLE) {
       return moves;
     }
     int largest = IntStream.range(0, inputs).reduce(other, (a, b) -> after[b] > after[a] ? b : a);

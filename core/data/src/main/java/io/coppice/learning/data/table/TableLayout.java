@@ -53,13 +53,13 @@ record TableLayout(
 
   private static final int SAMPLE = 1000;
 
-  private static final int LEAST_LINES = 5;
+  private static final int MIN_LINES = 5;
 
   /** Share of the lines that must have the same number of cells. */
   private static final double REGULAR = 0.9;
 
   /** If more rows do not fit the header, the file was not understood. */
-  private static final double MOST_TOO_WIDE = 0.05;
+  private static final double MAX_TOO_WIDE = 0.05;
 
   /**
    * The lines at the beginning of a file.
@@ -300,7 +300,7 @@ record TableLayout(
           format(
               "%s:%d has %d cells, but there are %d columns.",
               file, first.number(), first.width(), width);
-      if (noRows.size() > MOST_TOO_WIDE * rows) {
+      if (noRows.size() > MAX_TOO_WIDE * rows) {
         throw new DataFormatException(
             "%s Put quotes around cells that contain the separator.", problem);
       }
@@ -359,7 +359,7 @@ record TableLayout(
      * units, it is left out.
      */
     private boolean hasMoreNames(int below) {
-      if (lines.size() - top < LEAST_LINES) {
+      if (lines.size() - top < MIN_LINES) {
         return false;
       }
       Line line = lines.get(below);

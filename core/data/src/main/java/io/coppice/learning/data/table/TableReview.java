@@ -13,9 +13,9 @@ import io.coppice.learning.data.Microaggregation;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.People;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.SampleGroups;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,12 +43,12 @@ import java.util.stream.IntStream;
 final class TableReview {
 
   /** Rarer words may name a person. */
-  private static final int LEAST_ROWS = RareValueSuppression.LEAST_PEOPLE;
+  private static final int MIN_ROWS = RareValueSuppression.MIN_PEOPLE;
 
-  private static final int MOST_VALUES = 100;
+  private static final int MAX_VALUES = 100;
 
   /** More values that look like numbers with a decimal comma are hardly categories. */
-  private static final int MOST_NUMERALS = 20;
+  private static final int MAX_NUMERALS = 20;
 
   /** A class is rare below this part of its share among equal classes. */
   private static final double RARE = 0.2;
@@ -58,7 +58,7 @@ final class TableReview {
   private final TableSamples samples;
   private final Dataset labelled;
   private final Labels labels;
-  private final People people;
+  private final SampleGroups people;
   private final Notes notes;
 
   /** The samples that count for means and shares. */
@@ -73,7 +73,7 @@ final class TableReview {
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
 
-  TableReview(TableSamples samples, Dataset labelled, People people, Notes notes) {
+  TableReview(TableSamples samples, Dataset labelled, SampleGroups people, Notes notes) {
     this.people = people;
     this.notes = notes;
     this.samples = samples;
@@ -130,10 +130,10 @@ final class TableReview {
     int different = column.different();
     int filled = column.filled();
     if (filled == 0
-        || (different == 1 && column.missing() < LEAST_ROWS)) { // else a cross, or nothing
+        || (different == 1 && column.missing() < MIN_ROWS)) { // else a cross, or nothing
       return Optional.of(filled == 0 ? "empty" : "constant");
     }
-    if (column.role() != Role.VALUES) {
+    if (column.role() != ColumnRole.VALUES) {
       boolean isUnique = column.role().isName() && different == filled && column.hasWords();
       return Optional.of(isUnique ? "unique in every row" : column.role().reason);
     }
@@ -142,7 +142,7 @@ final class TableReview {
       boolean varies = isTiny() || Arrays.stream(usual(column)).distinct().limit(2).count() == 2;
       return varies ? Optional.empty() : Optional.of("too few people differ from the others");
     }
-    if (different > MOST_NUMERALS
+    if (different > MAX_NUMERALS
         && column.count(word -> !Float.isNaN(Notation.COMMA.number(word))) == filled) {
       return Optional.of("texts such as " + column.dictionary().get(1) + ", not numbers");
     }
@@ -152,7 +152,7 @@ final class TableReview {
       return words.isEmpty() ? Optional.of("no category has five people") : Optional.empty();
     }
     return Optional.of(
-        LEAST_ROWS * numbers > filled
+        MIN_ROWS * numbers > filled
             ? format("%,d of %,d values are not numbers", filled - numbers, filled)
             : format("%,d different texts in %,d rows", different, filled));
   }
@@ -164,10 +164,10 @@ final class TableReview {
    */
   static boolean isCategory(Column column, List<String> frequent) {
     boolean areFew =
-        column.different() <= MOST_VALUES && LEAST_ROWS * column.different() <= column.filled();
+        column.different() <= MAX_VALUES && MIN_ROWS * column.different() <= column.filled();
     return areFew
         || (column.range().getCount() == 0
-            && frequent.size() <= MOST_VALUES
+            && frequent.size() <= MAX_VALUES
             && 2 * column.count(new Vocabulary(frequent)::contains) > column.filled());
   }
 
@@ -175,7 +175,7 @@ final class TableReview {
   private List<String> frequent(Column column) {
     Map<String, Integer> counts = countPeople(column);
     return counts.keySet().stream()
-        .filter(word -> counts.get(word) >= LEAST_ROWS)
+        .filter(word -> counts.get(word) >= MIN_ROWS)
         .sorted()
         .collect(
             Collectors.toMap(
@@ -203,9 +203,9 @@ final class TableReview {
   private void ignore(Column column, String reason) {
     ignored.add(column.name());
     reasons.add(column.name() + " (" + reason + ")");
-    if (column.different() <= 1 || column.role() == Role.TOGETHER) { // nothing is lost
+    if (column.different() <= 1 || column.role() == ColumnRole.TOGETHER) { // nothing is lost
       notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
-    } else if (column.role() == Role.VALUES) {
+    } else if (column.role() == ColumnRole.VALUES) {
       notes.warnItem("These columns cannot be used for training: %s.", reasons.getLast());
     } else {
       notes.warnItem("These columns are not used for training: %s. " + KEEP, reasons.getLast());
@@ -254,13 +254,13 @@ final class TableReview {
   private boolean isSurvivalOutcome(Column column) {
     Column label = samples.classes().column().orElseThrow();
     return samples.length() == 1
-        && (Role.isSurvivalTime(column, List.of(label))
-            || (Role.isEvent(column) && Role.isSurvivalTime(label, List.of(column))));
+        && (ColumnRole.isSurvivalTime(column, List.of(label))
+            || (ColumnRole.isEvent(column) && ColumnRole.isSurvivalTime(label, List.of(column))));
   }
 
   /** So few samples are only for a trial: their definition cannot be published. */
   private boolean isTiny() {
-    return chosen.length < RareValueSuppression.LEAST_COUNTED;
+    return chosen.length < RareValueSuppression.MIN_COUNTED;
   }
 
   private double[] usual(Column column) {

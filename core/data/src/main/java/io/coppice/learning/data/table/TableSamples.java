@@ -1,14 +1,14 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Notes;
-import io.coppice.learning.data.People;
+import io.coppice.learning.data.SampleGroups;
 import io.coppice.learning.data.Samples;
-import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -65,11 +65,11 @@ public record TableSamples(
     // No mapping may turn a person into a new one.
     List<Column> values =
         table.columns().stream()
-            .filter(c -> c.role() == Role.VALUES && table.isInFile(c))
+            .filter(c -> c.role() == ColumnRole.VALUES && table.isInFile(c))
             .map(Column::original)
             .toList();
     List<String> titles = values.stream().map(Column::title).toList();
-    People people =
+    SampleGroups people =
         new NamedPeople(
             rows,
             sample -> content(sample, values, titles),
@@ -100,8 +100,8 @@ public record TableSamples(
     }
     Set<Column> seen = new HashSet<>();
     for (Column column : read) {
-      if ((column.role() == Role.PEOPLE && column.isMostlyFilled(rows))
-          || column.role() == Role.TOGETHER) {
+      if ((column.role() == ColumnRole.PEOPLE && column.isMostlyFilled(rows))
+          || column.role() == ColumnRole.TOGETHER) {
         throw new DataFormatException(
             "%s: %s identifies people, so no private run may read it. If it does not, add 'keep:"
                 + " [%2$s]' to %s.",
@@ -240,9 +240,9 @@ public record TableSamples(
   }
 
   @Override
-  public Samples asInputs(List<Feature> columns, Notes doubts) {
+  public Samples asInputs(List<Feature> columns, Notes warnings) {
     Samples inputs = TableInputs.of(this, columns);
-    SchemaSkew.of(table, columns).forEach(doubts::add);
+    SchemaSkew.of(table, columns).forEach(warnings::add);
     return inputs;
   }
 
@@ -269,7 +269,7 @@ public record TableSamples(
 
   /** Whether a column that is of no use here may have values elsewhere, and names nobody. */
   public boolean mayHelpElsewhere(String column) {
-    return table.column(column).role() == Role.VALUES && !Role.mayName(column);
+    return table.column(column).role() == ColumnRole.VALUES && !ColumnRole.mayName(column);
   }
 
   /** Whether nobody has chosen the label. */

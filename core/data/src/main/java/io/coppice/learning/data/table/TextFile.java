@@ -35,7 +35,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
   private static final int FIRST_LETTER = 0xc0;
 
   /** As in "größe". */
-  private static final int MOST_SUCCESSIVE = 2;
+  private static final int MAX_SUCCESSIVE = 2;
 
   private static final int BUFFER = 1 << 16;
   private static final int START = 1000;
@@ -92,7 +92,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
         }
         successive = next >= FIRST_LETTER ? successive + 1 : 0;
         letters += successive > 0 ? 1 : 0;
-        inWords += successive > MOST_SUCCESSIVE ? 1 : 0;
+        inWords += successive > MAX_SUCCESSIVE ? 1 : 0;
       }
     }
     return 4 * inWords <= letters;

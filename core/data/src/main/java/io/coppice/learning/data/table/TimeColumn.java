@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing) {
 
   /** A column with fewer times, such as the day of an export, orders nothing. */
-  private static final int LEAST_TIMES = 3;
+  private static final int MIN_TIMES = 3;
 
   private static final double NEARLY_ALL = 0.9;
 
@@ -32,7 +32,7 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
   static Optional<TimeColumn> among(List<Column> columns, Notes notes) {
     List<TimeColumn> found = new ArrayList<>();
     for (Column column : Stream.concat(columns.stream(), DateParts.joined(columns)).toList()) {
-      if (Role.tellsTime(column)
+      if (ColumnRole.tellsTime(column)
           && column.different() > 1
           && column.filled() >= NEARLY_ALL * column.size()) {
         TimeColumn time = read(column);
@@ -47,16 +47,16 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
     }
     return found.stream()
         .map(time -> time.withClockAmong(found))
-        .filter(
-            time -> Arrays.stream(time.times).distinct().limit(LEAST_TIMES).count() == LEAST_TIMES)
+        .filter(time -> Arrays.stream(time.times).distinct().limit(MIN_TIMES).count() == MIN_TIMES)
         .filter(time -> time.isAbsolute || time.order() >= NEARLY_ALL) // otherwise a duration
         .max(Comparator.comparing(TimeColumn::isAbsolute).thenComparing(TimeColumn::order));
   }
 
   private static TimeColumn read(Column column) {
     String first = column.dictionary().get(1);
-    if (column.isNumber() && !(column.areWhole() && Role.isDate(first))) {
-      return read(column, Notation.POINT::exact, Notation.COMMA::exact, Role.isTimestamp(column));
+    if (column.isNumber() && !(column.areWhole() && ColumnRole.isDate(first))) {
+      return read(
+          column, Notation.POINT::exact, Notation.COMMA::exact, ColumnRole.isTimestamp(column));
     }
     return read(
         column,

@@ -106,10 +106,11 @@ final class TimeSeries {
             .filter(
                 column ->
                     column.hasWords()
-                        && (Role.mayName(column.title())
+                        && (ColumnRole.mayName(column.title())
                             || !(column.isNumber() || time.hasOnlyDays())))
             .filter(
-                column -> column.role() == Role.VALUES && column != label.column().orElse(null));
+                column ->
+                    column.role() == ColumnRole.VALUES && column != label.column().orElse(null));
     Stream.concat(names.stream(), words)
         .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
         .findFirst()

@@ -38,7 +38,7 @@ import java.util.stream.IntStream;
  */
 public record ValueGroup(float number, Optional<String> word, long rows) {
 
-  private static final int LEAST = RareValueSuppression.LEAST_PEOPLE;
+  private static final int MIN = RareValueSuppression.MIN_PEOPLE;
 
   /**
    * The groups of a table.
@@ -125,8 +125,8 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
         .filter(
             column ->
                 column.hasWords()
-                    ? column.role() == Role.VALUES || isNearlyEmpty(data, column)
-                    : column.role() == Role.VALUES && column.isNumber());
+                    ? column.role() == ColumnRole.VALUES || isNearlyEmpty(data, column)
+                    : column.role() == ColumnRole.VALUES && column.isNumber());
   }
 
   private static boolean isNearlyEmpty(Dataset data, Column column) {
@@ -143,7 +143,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
    */
   private static List<ValueGroup> withoutFreeText(
       Column column, List<ValueGroup> groups, List<String> known) {
-    boolean mayName = column.role() != Role.VALUES || Role.mayHavePseudonyms(column);
+    boolean mayName = column.role() != ColumnRole.VALUES || ColumnRole.mayHavePseudonyms(column);
     List<String> words =
         groups.stream().flatMap(g -> g.word.stream()).filter(word -> !word.isEmpty()).toList();
     boolean isCategory = TableReview.isCategory(column, words);
@@ -214,7 +214,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
     long given = 0;
     for (ValueGroup group : groups) {
       seen += group.rows;
-      long due = (seen * all / grouped + LEAST / 2) / LEAST * LEAST;
+      long due = (seen * all / grouped + MIN / 2) / MIN * MIN;
       rounded.add(new ValueGroup(group.number, group.word, due - given));
       given = due;
     }

@@ -118,7 +118,7 @@ class PartitionersTest {
             Optional.empty(),
             List.of("x", "y"),
             List.of(new Feature.Number("site", 0, 1, OptionalDouble.empty())));
-    assertThatThrownBy(() -> prepared.fit(run))
+    assertThatThrownBy(() -> prepared.preprocess(run))
         .hasMessage(
             "site is a feature of the run, so it cannot also divide the data among agents.");
     assertThatThrownBy(() -> Partitioners.parse("by:clinic").prepare(data))

@@ -57,9 +57,9 @@ class DamagedFilesTest {
 
   private static float[] values(Path file) {
     Dataset data = Datasets.open(file, Split.TRAIN);
-    float[] values = new float[data.size() * data.imageSize()];
+    float[] values = new float[data.size() * data.sampleSize()];
     for (int i = 0; i < data.size(); i++) {
-      data.copySample(i, values, i * data.imageSize());
+      data.copySample(i, values, i * data.sampleSize());
     }
     return values;
   }

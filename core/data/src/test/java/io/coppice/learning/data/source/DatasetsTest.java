@@ -107,7 +107,7 @@ class DatasetsTest {
     float[] image = new float[3072];
     data.copySample(0, image, 0);
     assertThat(image[0]).isEqualTo(1);
-    data = data.fit(data.spec());
+    data = data.preprocess(data.spec());
     data.copySample(0, image, 0);
     assertThat(image[0]).isEqualTo((1 - 0.4914f) / 0.2023f);
     assertThat(image[1024 + 33]).isEqualTo((51 / 255f - 0.4822f) / 0.1994f);
@@ -188,7 +188,7 @@ class DatasetsTest {
   }
 
   private static double mean(Dataset data) {
-    float[] image = new float[data.imageSize()];
+    float[] image = new float[data.sampleSize()];
     double sum = 0;
     for (int i = 0; i < data.size(); i++) {
       data.copySample(i, image, 0);
@@ -196,6 +196,6 @@ class DatasetsTest {
         sum += value;
       }
     }
-    return sum / data.size() / data.imageSize();
+    return sum / data.size() / data.sampleSize();
   }
 }

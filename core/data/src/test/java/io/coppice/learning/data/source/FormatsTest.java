@@ -146,7 +146,7 @@ class FormatsTest {
   }
 
   private static float[] sample(Dataset data, int index) {
-    float[] values = new float[data.imageSize()];
+    float[] values = new float[data.sampleSize()];
     data.copySample(index, values, 0);
     return values;
   }

@@ -63,7 +63,7 @@ class SinkFilesTest {
   }
 
   private static float[] row(Dataset data, int sample) {
-    float[] values = new float[data.imageSize()];
+    float[] values = new float[data.sampleSize()];
     data.copySample(sample, values, 0);
     return values;
   }

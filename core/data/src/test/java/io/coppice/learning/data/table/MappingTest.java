@@ -53,7 +53,7 @@ class MappingTest {
   void defineRun() throws IOException {
     Dataset common = read(text -> text, "");
     run = common.spec();
-    expected = inputs(common.fit(run));
+    expected = inputs(common.preprocess(run));
   }
 
   private Dataset read(UnaryOperator<String> export, String options) throws IOException {
@@ -63,7 +63,7 @@ class MappingTest {
   }
 
   private static List<String> inputs(Dataset fitted) {
-    float[] values = new float[fitted.imageSize()];
+    float[] values = new float[fitted.sampleSize()];
     return IntStream.range(0, fitted.size())
         .mapToObj(
             i -> {
@@ -87,7 +87,8 @@ class MappingTest {
   }
 
   private String failure(UnaryOperator<String> export, String options) {
-    return catchThrowable(() -> read(export, options).fitPrivately(run, input())).getMessage();
+    return catchThrowable(() -> read(export, options).preprocessPrivately(run, input()))
+        .getMessage();
   }
 
   @Test
@@ -105,7 +106,7 @@ class MappingTest {
     options += advised("words", SchemaSkew.unknownWords(read(export, options), run).getFirst());
 
     Dataset mapped = read(export, options);
-    assertThat(inputs(mapped.fitPrivately(run, input()))).isEqualTo(expected);
+    assertThat(inputs(mapped.preprocessPrivately(run, input()))).isEqualTo(expected);
     assertThat(inputs(mapped.fitByRecord(run, input()))).isEqualTo(expected);
     assertThat(new ExpectedSchema(mapped).differences(run, true)).isEmpty();
     assertThat(ValueGroup.of(mapped, run, true))
@@ -125,9 +126,9 @@ class MappingTest {
 
   @Test
   void aMissingOrHiddenColumnCountsAsEmpty() throws IOException {
-    List<String> empty = inputs(read(text -> text.replaceAll("\\d+\\.5", ""), "").fit(run));
+    List<String> empty = inputs(read(text -> text.replaceAll("\\d+\\.5", ""), "").preprocess(run));
     UnaryOperator<String> lacking = text -> text.replaceAll(",(crp|\\d+\\.5)", "");
-    assertThat(inputs(read(lacking, advised("missing", failure(lacking, ""))).fit(run)))
+    assertThat(inputs(read(lacking, advised("missing", failure(lacking, ""))).preprocess(run)))
         .isEqualTo(empty);
 
     String hidden = "ignore: [crp]\n";
@@ -198,7 +199,8 @@ class MappingTest {
     String advice =
         MappingAdvice.toSwap(read(export, "classes: {0: ill, 1: well}"), run, "ill", "well");
     assertThat(advice).endsWith("instead of their present mapping");
-    assertThat(inputs(read(export, advised("classes", advice)).fit(run))).isEqualTo(expected);
+    assertThat(inputs(read(export, advised("classes", advice)).preprocess(run)))
+        .isEqualTo(expected);
     assertThat(
             MappingAdvice.toSwap(
                 read(text -> text, "classes: {ill: well, well: ill}"), run, "ill", "well"))
@@ -232,7 +234,7 @@ class MappingTest {
     UnaryOperator<String> export = text -> text.replace("sex", "gender").replace(",f,", ",no,");
     String options =
         "columns: {gender: sex, after.gender: sex}\nwords: {gender: {no: f}}\ngaps: [-9]";
-    assertThat(inputs(read(export, options).fit(run))).isEqualTo(expected);
+    assertThat(inputs(read(export, options).preprocess(run))).isEqualTo(expected);
 
     Path today = Files.createDirectory(directory.resolve("today")).resolve("events.jsonl");
     Files.writeString(

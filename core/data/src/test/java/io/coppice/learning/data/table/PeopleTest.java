@@ -44,7 +44,7 @@ class PeopleTest {
         open(write("a.csv", "patient,x,label", 90, i -> "P" + i / 3 + "," + i + ".5," + i % 2));
     Dataset few =
         open(write("b.csv", "x,label,PatientID", 4, i -> i + ".7,1,p" + (9 - i / 2)))
-            .fit(all.spec());
+            .preprocess(all.spec());
     assertThat(all.people()).isEqualTo(30);
     assertThat(few.people()).isEqualTo(2);
     assertThat(few.subset(new int[] {3}).person(0)).isEqualTo(all.person(24));
@@ -109,7 +109,7 @@ class PeopleTest {
   }
 
   private static Stream<Integer> wholeParts(Dataset data) {
-    float[] row = new float[data.imageSize()];
+    float[] row = new float[data.sampleSize()];
     return IntStream.range(0, data.size())
         .mapToObj(
             i -> {

@@ -77,7 +77,7 @@ class PeoplesTablesTest {
     } else {
       assertThat(notes).anySatisfy(note -> assertThat(note).contains(told));
     }
-    assertThat(parts.test().fit(proposal.spec()).size()).isEqualTo(parts.test().size());
+    assertThat(parts.test().preprocess(proposal.spec()).size()).isEqualTo(parts.test().size());
   }
 
   private static String described(Feature column) {
@@ -126,7 +126,7 @@ class PeoplesTablesTest {
   void readsAllNotations(String what, String encoding, String lines, String numbers, String told)
       throws IOException {
     Dataset data = read(lines, Charset.forName(encoding));
-    float[] first = new float[data.imageSize()];
+    float[] first = new float[data.sampleSize()];
     data.copySample(0, first, 0);
     assertThat(first)
         .containsExactly(
@@ -219,7 +219,7 @@ class PeoplesTablesTest {
             List.of(
                 new Feature.Number("income", 1610, 500, OptionalDouble.empty()),
                 new Feature.Category("work", List.of("home", "office"))));
-    assertThat(Datasets.open(directory.resolve("a.csv"), Split.TRAIN).fit(run).notes())
+    assertThat(Datasets.open(directory.resolve("a.csv"), Split.TRAIN).preprocess(run).notes())
         .containsExactly(
             "Warning: These means are far from the run's, so check for another unit or"
                 + " decimal mark: income (1.65 here, 1610 in the run).",
@@ -307,7 +307,7 @@ class PeoplesTablesTest {
               Optional.empty(),
               List.of("tea", word),
               List.of(new Feature.Category(word + " 1", List.of(word))));
-      Dataset data = Datasets.open(file, Split.TRAIN).fit(run);
+      Dataset data = Datasets.open(file, Split.TRAIN).preprocess(run);
       float[] inputs = new float[2];
       data.copySample(0, inputs, 0);
       assertThat(inputs).containsExactly(1, 0);

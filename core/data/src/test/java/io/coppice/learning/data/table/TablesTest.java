@@ -39,7 +39,7 @@ class TablesTest {
   }
 
   private static float[] sample(Dataset data, int index) {
-    float[] values = new float[data.imageSize()];
+    float[] values = new float[data.sampleSize()];
     data.copySample(index, values, 0);
     return values;
   }
@@ -54,13 +54,13 @@ class TablesTest {
             List.of(
                 new Feature.Number("a", 10, 5, OptionalDouble.empty()),
                 new Feature.Number("b", 1, 2, OptionalDouble.empty())));
-    Dataset fitted = data.fit(run);
+    Dataset fitted = data.preprocess(run);
     assertThat(fitted.shape()).isEqualTo(new Dataset.Shape(2, 1, 1, 3));
     assertThat(sample(fitted, 0)).containsExactly(0, 0);
     assertThat(sample(fitted, 1)).containsExactly(2, 1);
     assertThat(fitted.label(0)).isEqualTo(2);
     assertThat(fitted.label(1)).isEqualTo(1);
-    assertThat(data.subset(new int[] {1}).fit(run).label(0)).isEqualTo(1);
+    assertThat(data.subset(new int[] {1}).preprocess(run).label(0)).isEqualTo(1);
   }
 
   @Test
@@ -77,14 +77,14 @@ class TablesTest {
   void namesWhatDoesNotFitTheRun() throws IOException {
     Dataset data = read("a,b,label\n1,x,yes\n3,4,perhaps\n");
     Path file = directory.resolve("a.csv");
-    assertThatThrownBy(() -> data.fit(spec(List.of("no", "yes"), "a")))
+    assertThatThrownBy(() -> data.preprocess(spec(List.of("no", "yes"), "a")))
         .isInstanceOf(DataFormatException.class)
         .hasMessage(file + ":3: There is no class 'perhaps' in this run; its classes are no, yes.");
-    assertThatThrownBy(() -> data.fit(spec(List.of("perhaps", "yes"), "c")))
+    assertThatThrownBy(() -> data.preprocess(spec(List.of("perhaps", "yes"), "c")))
         .hasMessage(
             "%s has no column c, which the run needs; it has a, b. If only the name differs, write 'columns: {a: c}' in %s. If you have no such column, write 'missing: [c]'.",
             file, directory.resolve("data.yaml"));
-    assertThatThrownBy(() -> data.fit(DataSpec.numbered(2)))
+    assertThatThrownBy(() -> data.preprocess(DataSpec.numbered(2)))
         .hasMessageContaining("The run does not name the columns of its tables");
   }
 
@@ -117,7 +117,7 @@ class TablesTest {
             Optional.empty());
     Dataset data =
         read("age,size,work,label,ill\n50,1,home,x,yes\n?,,1.0,x,no\n30,2,field,x,yes\n1,1,1,x,so\n")
-            .fit(run);
+            .preprocess(run);
     assertThat(data.shape()).isEqualTo(new Dataset.Shape(5, 1, 1, 2));
     assertThat(sample(data, 0)).containsExactly(1, 0, 0, 1, -2);
     assertThat(sample(data, 1)).containsExactly(0, 1, 0, 0, 2);
@@ -206,13 +206,13 @@ class TablesTest {
     assertThat(spec.classes()).isEmpty();
     assertThat(spec.target()).contains(new Target(5.9875, 5.3881, "")); // without the wild 1e3
 
-    Dataset fitted = data.fit(spec);
+    Dataset fitted = data.preprocess(spec);
     assertThat(fitted.classes()).isEqualTo(1);
-    assertThat(fitted.wanted(39)).isEqualTo((float) ((1000 - 5.9875) / 5.3881));
-    assertThat(fitted.target().orElseThrow().number(fitted.wanted(40)))
+    assertThat(fitted.targetValue(39)).isEqualTo((float) ((1000 - 5.9875) / 5.3881));
+    assertThat(fitted.target().orElseThrow().number(fitted.targetValue(40)))
         .isCloseTo(-0.5, within(1e-4));
     Dataset words = read(twenty + "5,dear\n");
-    assertThat(words.fit(spec).notes())
+    assertThat(words.preprocess(spec).notes())
         .containsExactly("Warning: Skipped 1 of 40 samples, because they have no label.");
   }
 
@@ -255,6 +255,6 @@ class TablesTest {
     Dataset data = read("year,constant,label\n2001,0.1234567,a\n2003,0.1234567,b\n");
     DataSpec run = data.spec();
     assertThat(run.ignored()).containsExactly("constant");
-    assertThat(sample(data.fit(run), 1)).containsExactly(1);
+    assertThat(sample(data.preprocess(run), 1)).containsExactly(1);
   }
 }

@@ -57,7 +57,7 @@ class TimeTest {
   }
 
   private static List<Integer> steps(Dataset data) {
-    float[] values = new float[data.imageSize()];
+    float[] values = new float[data.sampleSize()];
     List<Integer> steps = new ArrayList<>();
     for (int i = 0; i < data.size(); i++) {
       data.copySample(i, values, 0);
@@ -131,7 +131,7 @@ class TimeTest {
     Dataset data = windows();
     assertThat(steps(data)).isSorted();
     assertThat(data.notes()).anyMatch(note -> note.startsWith("Warning: 1 of 70,000 rows have no"));
-    assertThat(data.fit(data.spec()).name(0)).isEqualTo("a.csv:69994");
+    assertThat(data.preprocess(data.spec()).name(0)).isEqualTo("a.csv:69994");
   }
 
   @ParameterizedTest

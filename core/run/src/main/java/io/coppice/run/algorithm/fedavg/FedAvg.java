@@ -19,7 +19,7 @@ public final class FedAvg extends NetworkAlgorithm {
    * An update may always be as long as gradients of this length make it. When most agents have
    * learned their data, the others' updates are much longer.
    */
-  private static final double MOST_GRADIENT = 3;
+  private static final double MAX_GRADIENT = 3;
 
   @Override
   public String name() {
@@ -48,7 +48,7 @@ public final class FedAvg extends NetworkAlgorithm {
     double path = run.learningRate(round) * training.getLocalSteps();
     return new UpdateLimits(
         RunDefinition.isProposal(round) ? run.definition().getInitialPruning().getSamples() : usual,
-        MOST_GRADIENT * path,
+        MAX_GRADIENT * path,
         Double.POSITIVE_INFINITY);
   }
 

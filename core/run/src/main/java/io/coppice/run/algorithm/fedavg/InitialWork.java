@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.training.InitialPruner;
 import io.coppice.run.ClientUpdate;
@@ -8,7 +9,6 @@ import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.common.Figures;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LocalTraining;

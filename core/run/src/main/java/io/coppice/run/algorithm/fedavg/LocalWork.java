@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.BatchSequence;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.engine.Network;
@@ -13,7 +14,6 @@ import io.coppice.run.Device;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.Values;
-import io.coppice.common.Figures;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ProbeLosses;

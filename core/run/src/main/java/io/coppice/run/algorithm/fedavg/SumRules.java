@@ -2,7 +2,7 @@ package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.run.Problems;
 import io.coppice.run.settings.DisclosureLimits;
-import io.coppice.run.settings.Kind;
+import io.coppice.run.settings.SettingType;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
@@ -19,7 +19,7 @@ import java.util.List;
 final class SumRules {
 
   /** With fewer samples per learning rate, the last steps of an agent show theirs. */
-  private static final double LEAST_BATCH = 100;
+  private static final double MIN_BATCH = 100;
 
   private SumRules() {}
 
@@ -28,12 +28,12 @@ final class SumRules {
     LocalTraining training = run.getTraining();
     long samples = (long) training.getLocalSteps() * training.getBatchSize();
     rules.expect(
-        samples >= DisclosureLimits.LEAST_SAMPLES,
+        samples >= DisclosureLimits.MIN_SAMPLES,
         "training.local-steps",
         "training.local-steps times training.batch is %d; in a private run it must be at least %d,"
             + " or the sum could show single samples.",
         samples,
-        DisclosureLimits.LEAST_SAMPLES);
+        DisclosureLimits.MIN_SAMPLES);
 
     double rate = training.getLearningRate();
     ServerOptimiser optimiser = training.getServerOptimiser();
@@ -42,25 +42,25 @@ final class SumRules {
         "training.server-optimiser",
         "training.server-optimiser is %s; in a private run it must be plain if the network's first"
             + " layer is linear, or sums could show single samples.",
-        Kind.word(optimiser));
+        SettingType.word(optimiser));
     rules.expect(
-        rate <= training.getBatchSize() / LEAST_BATCH,
+        rate <= training.getBatchSize() / MIN_BATCH,
         "training.batch",
         "training.batch is %d; in a private run it must be at least %.0f times"
             + " training.learning-rate, or the sum could show single samples.",
         training.getBatchSize(),
-        LEAST_BATCH);
+        MIN_BATCH);
     List<Double> shares = run.getData() == null ? List.of() : run.getData().getShares();
     rules.expect(
         !training.getClassWeights()
             || shares.isEmpty()
-            || Collections.max(shares) <= DisclosureLimits.MOST_UNEVEN * Collections.min(shares),
+            || Collections.max(shares) <= DisclosureLimits.MAX_UNEVEN * Collections.min(shares),
         "data.shares",
         "data.shares goes from %.3g to %.3g; in a private run with training.class-weights, no class may"
             + " be more than %.0f times as frequent as another, or the sum could show samples of a"
             + " rare one.",
         shares.isEmpty() ? 0 : Collections.min(shares),
         shares.isEmpty() ? 0 : Collections.max(shares),
-        DisclosureLimits.MOST_UNEVEN);
+        DisclosureLimits.MAX_UNEVEN);
   }
 }

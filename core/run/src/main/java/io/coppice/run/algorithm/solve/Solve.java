@@ -2,12 +2,13 @@ package io.coppice.run.algorithm.solve;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Figures;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.nn.LayerStack;
 import io.coppice.learning.solve.ChannelSurgeon;
-import io.coppice.learning.solve.KnownPhotos;
 import io.coppice.learning.solve.LinearDiscriminant;
+import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.solve.Solver;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -27,7 +28,6 @@ import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.settings.Settings;
-import io.coppice.common.Figures;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PruningPolicy;
@@ -235,7 +235,7 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public Optional<KnownPhotos> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
+  public Optional<NoveltyDetector> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
     if (model.round() != run.lastRound()) {
       return Optional.empty();
     }

@@ -84,7 +84,8 @@ public final class Histograms extends SumAlgorithm {
 
   @Override
   public AgentData prepare(RunDefinition run, AgentData data, IntConsumer checkPeople) {
-    return AgentData.of(data.privately().apply(histograms(run.definition()).fit(data.train())));
+    return AgentData.of(
+        data.privately().apply(histograms(run.definition()).preprocess(data.train())));
   }
 
   @Override

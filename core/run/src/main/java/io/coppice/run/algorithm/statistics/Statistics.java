@@ -82,10 +82,10 @@ public final class Statistics extends SumAlgorithm {
   static void checkColumns(RunDefinition run, Problems problems) {
     int columns = run.dataSpec().columns().size();
     problems.expect(
-        columns >= 1 && columns <= StatisticsQuery.MOST_COLUMNS,
+        columns >= 1 && columns <= StatisticsQuery.MAX_COLUMNS,
         "data.columns",
         "Statistics need a table with 1 to %,d columns, not %,d.",
-        StatisticsQuery.MOST_COLUMNS,
+        StatisticsQuery.MAX_COLUMNS,
         columns);
   }
 

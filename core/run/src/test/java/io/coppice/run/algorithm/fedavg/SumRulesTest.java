@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.LocalTraining;
@@ -34,7 +34,8 @@ class SumRulesTest {
   @ParameterizedTest
   @MethodSource("cases")
   void refusesWhatCouldShowSamples(JsonNode given) {
-    assertThat(Rules.refusals(definition(given)).stream().map(problem -> problem.key()))
+    assertThat(
+            DefinitionValidator.refusals(definition(given)).stream().map(problem -> problem.key()))
         .as(given.get("name").asText())
         .containsExactlyElementsOf(
             given.get("faults").valueStream().map(JsonNode::asText).toList());

@@ -1,13 +1,13 @@
 package io.coppice.run.policy.example;
 
+import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.RandomMask;
-import io.coppice.common.random.SplitMix64;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.policy.Decider;
-import io.coppice.run.policy.Decision;
 import io.coppice.run.policy.Inheritance;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
@@ -55,8 +55,8 @@ public final class RandomSparse implements MaskPolicy {
     return RandomSparse::decide;
   }
 
-  private static Decision decide(RoundOutcome round) {
-    return Decision.of(draw(round.run(), round.round()), "drawn");
+  private static PruningDecision decide(RoundOutcome round) {
+    return PruningDecision.of(draw(round.run(), round.round()), "drawn");
   }
 
   /** Depends only on the definition and the round, so a replay of the log draws the same mask. */

@@ -16,16 +16,16 @@ import java.util.stream.Stream;
 /**
  * Knows which samples belong together. Here these are the equal ones; sources with names know more.
  */
-public class People {
+public class SampleGroups {
 
   /** A group may have a tenth of the samples. Larger ones cannot be divided evenly. */
-  protected static final int LEAST_GROUPS = 10;
+  protected static final int MIN_GROUPS = 10;
 
   /** The names in a column, as a hash for each sample. */
   public record Names(String title, IntToLongFunction hashes) {}
 
   /** Frames are so alike that uneven shares are the lesser harm. */
-  private static final int LEAST_CLIPS = 4;
+  private static final int MIN_CLIPS = 4;
 
   /** Which images may be frames of one video. Those have equal numbers. */
   public interface Clips {
@@ -51,15 +51,15 @@ public class People {
   /**
    * @param content a hash of each sample's values
    */
-  public People(int size, IntToLongFunction content) {
+  public SampleGroups(int size, IntToLongFunction content) {
     this.size = size;
     this.content = content;
   }
 
   /** For samples of {@code size} values without a table. */
-  static People of(Samples source, int samples, int size) {
+  static SampleGroups of(Samples source, int samples, int size) {
     IntToLongFunction content = sample -> hash(source, sample, size);
-    return new People(samples, content);
+    return new SampleGroups(samples, content);
   }
 
   private static long hash(Samples source, int sample, int size) {
@@ -155,8 +155,8 @@ public class People {
       joinRelated();
       clips.ifPresent(
           own -> {
-            join("Frames of one clip", own::name, LEAST_CLIPS);
-            join("Nearly equal neighbours", own.scenes(), LEAST_CLIPS);
+            join("Frames of one clip", own::name, MIN_CLIPS);
+            join("Nearly equal neighbours", own.scenes(), MIN_CLIPS);
           });
       join("Equal samples", content);
     }
@@ -165,7 +165,7 @@ public class People {
 
   /** Joins the groups of samples with the same key, unless one becomes too large. */
   protected final boolean join(String what, IntToLongFunction key) {
-    return join(what, key, LEAST_GROUPS);
+    return join(what, key, MIN_GROUPS);
   }
 
   private boolean join(String what, IntToLongFunction key, int leastGroups) {
@@ -205,7 +205,7 @@ public class People {
   }
 
   /** How the samples are divided, and what separate test data has in common with them. */
-  List<String> notes(People test) {
+  List<String> notes(SampleGroups test) {
     groups();
     Notes all = new Notes();
     notes.list().forEach(all::add);

@@ -20,7 +20,7 @@ import java.util.TreeMap;
  * @param probeDensity if set, agents report the loss of a smaller model until the next mask: it has
  *     this fraction of every layer's weights, the largest ones, in (0, 1]
  */
-public record Decision(
+public record PruningDecision(
     Mask mask,
     double decrease,
     double objectiveBefore,
@@ -29,23 +29,23 @@ public record Decision(
     Map<String, Double> figures,
     OptionalDouble probeDensity) {
 
-  public Decision {
+  public PruningDecision {
     figures = Map.copyOf(figures);
   }
 
   /** A decision without figures. */
-  public static Decision of(Mask mask, String stopReason) {
-    return new Decision(mask, 0, 0, 0, stopReason, Map.of(), OptionalDouble.empty());
+  public static PruningDecision of(Mask mask, String stopReason) {
+    return new PruningDecision(mask, 0, 0, 0, stopReason, Map.of(), OptionalDouble.empty());
   }
 
-  public Decision with(Map<String, Double> more) {
-    return new Decision(
+  public PruningDecision with(Map<String, Double> more) {
+    return new PruningDecision(
         mask, decrease, objectiveBefore, objectiveAfter, stopReason, more, probeDensity);
   }
 
   /** Also asks agents for the loss of a smaller model. */
-  public Decision withProbe(double density) {
-    return new Decision(
+  public PruningDecision withProbe(double density) {
+    return new PruningDecision(
         mask,
         decrease,
         objectiveBefore,

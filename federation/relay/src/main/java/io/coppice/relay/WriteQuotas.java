@@ -16,7 +16,7 @@ import org.apache.kafka.common.errors.SerializationException;
  * Limits what an agent or keeper writes until its run closes the next round. An upload that names a
  * closed round ends early. Other late records pass, and the ledger rejects them.
  */
-final class Allowances {
+final class WriteQuotas {
 
   /** What a record counts besides its bytes: even a small one costs all readers time. */
   static final long RECORD_BYTES = 1 << 10;
@@ -49,7 +49,7 @@ final class Allowances {
   /** By run: the last round that takes no more updates, as far as this relay has seen it. */
   private final Map<String, Integer> closed = new ConcurrentHashMap<>();
 
-  Allowances(LogSerdes serdes) {
+  WriteQuotas(LogSerdes serdes) {
     this.serdes = serdes;
   }
 

@@ -21,17 +21,19 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Some definitions are refused, whoever wrote them. */
-class RulesTest {
+class DefinitionValidatorTest {
 
   private static void refuses(String key, Consumer<TrainingRun.Builder> bend) {
     TrainingRun.Builder bent = Definitions.run("run");
     bend.accept(bent);
-    assertThat(Rules.problems(bent.build())).extracting(Problem::key).containsExactly(key);
+    assertThat(DefinitionValidator.problems(bent.build()))
+        .extracting(Problem::key)
+        .containsExactly(key);
   }
 
   @Test
   void validDefinitionHasNoFault() {
-    assertThat(Rules.problems(Definitions.run("run").build())).isEmpty();
+    assertThat(DefinitionValidator.problems(Definitions.run("run").build())).isEmpty();
   }
 
   @Test
@@ -84,7 +86,7 @@ class RulesTest {
         "pruning.initial",
         run -> number(run).setInitialPruning(new InitialPruning(20, 5, 1, 1, 0.1, 0.1, 5, 1000L)));
     TrainingRun.Builder valid = number(Definitions.run("run"));
-    assertThat(Rules.problems(valid.build())).isEmpty();
+    assertThat(DefinitionValidator.problems(valid.build())).isEmpty();
   }
 
   private static TrainingRun.Builder number(TrainingRun.Builder run) {
@@ -121,9 +123,11 @@ class RulesTest {
         .forEach(id -> agents.put(id, Signatures.encode(Signatures.newKeyPair().getPublic())));
     TrainingRun.Builder run =
         new Partners("east", "north", "west").makePrivate(Definitions.run("run"), agents);
-    assertThat(Rules.problems(run.build())).isEmpty();
+    assertThat(DefinitionValidator.problems(run.build())).isEmpty();
     bend.accept(run);
-    assertThat(Rules.problems(run.build())).extracting(Problem::sentence).containsExactly(sentence);
+    assertThat(DefinitionValidator.problems(run.build()))
+        .extracting(Problem::sentence)
+        .containsExactly(sentence);
   }
 
   @Test

@@ -2,14 +2,14 @@ package io.coppice.run.log;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Failures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.log.LogReader.Entry;
-import io.coppice.run.settings.Rules;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
-import io.coppice.common.Failures;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
@@ -36,7 +36,7 @@ import java.util.function.IntFunction;
 import org.apache.avro.specific.SpecificRecord;
 
 /** A cluster's log: finds runs and what they hold, and writes definitions and commands. */
-public record Log(ClusterConfig cluster, LogSerdes serdes) {
+public record EventLog(ClusterConfig cluster, LogSerdes serdes) {
 
   /** The longest transaction that brokers allow by default. */
   private static final Duration LONGEST_DEFINITION = Duration.ofMinutes(15);
@@ -44,8 +44,8 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
   private static final Duration POLL = Duration.ofMillis(200);
 
   /** A cluster's log, with schemas from its registry. */
-  public static Log of(ClusterConfig cluster) {
-    return new Log(cluster, new LogSerdes(Transport.of(cluster).registry()));
+  public static EventLog of(ClusterConfig cluster) {
+    return new EventLog(cluster, new LogSerdes(Transport.of(cluster).registry()));
   }
 
   /** Passes on all records up to the end that the log had when the reader started. */
@@ -138,7 +138,7 @@ public record Log(ClusterConfig cluster, LogSerdes serdes) {
   public RunDefinition define(TrainingRun run, IntFunction<List<CheckpointShard>> weights)
       throws InterruptedException {
     Failures.throwIf(
-        LogKeys.nameFault("Run id", run.getRunId()).or(() -> Rules.fault(run)),
+        LogKeys.nameFault("Run id", run.getRunId()).or(() -> DefinitionValidator.fault(run)),
         IllegalArgumentException::new);
     checkArgument(
         find(Optional.of(run.getRunId())).isEmpty(),

@@ -1,7 +1,7 @@
 package io.coppice.serving;
 
-import io.coppice.learning.predict.Prediction;
 import io.coppice.common.Figures;
+import io.coppice.learning.predict.Prediction;
 import io.coppice.service.Health;
 import io.coppice.service.HealthServer;
 import io.coppice.service.Meters;
@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.LongAdder;
 
 /** How a {@code predict} is doing, for its summary, its health and its metrics. Thread-safe. */
-public final class AnswerCounts {
+public final class PredictionMetrics {
 
   private final LongAdder plain = new LongAdder();
   private final LongAdder warned = new LongAdder();

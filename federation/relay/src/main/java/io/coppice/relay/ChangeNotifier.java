@@ -2,15 +2,15 @@ package io.coppice.relay;
 
 import io.coppice.run.log.Place;
 import io.coppice.run.relay.Wire;
-import io.coppice.schemas.Digests;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import java.time.Duration;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.Supplier;
 
 /** Lets an idle partner wait for any change with one request: of log, partners or relay. */
-final class News {
+final class ChangeNotifier {
 
   /** Other processes change the partners' files, so those must be read again. */
   private static final Duration LOOK = Duration.ofSeconds(1);
@@ -21,7 +21,7 @@ final class News {
   private String partnersMark;
   private long looked = System.nanoTime() - LOOK.toNanos();
 
-  News(LogTail tail, Supplier<String> partners) {
+  ChangeNotifier(LogTail tail, Supplier<String> partners) {
     this.tail = tail;
     this.partners = partners;
   }

@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
  * @param needs the settings that {@code reader} looks up
  * @param file matches a text that names a file; its group is the path
  */
-public record Kind(
+public record SettingType(
     String words,
     BiFunction<String, TrainingRun, ?> reader,
     Predicate<Object> allows,
@@ -40,9 +40,9 @@ public record Kind(
       Map.of("ms", 1L, "s", 1000L, "m", 60_000L, "h", 3_600_000L, "d", 86_400_000L);
 
   /** The longest duration, so that adding it to a timestamp cannot overflow. */
-  private static final long MOST_MILLIS = 365 * 86_400_000L;
+  private static final long MAX_MILLIS = 365 * 86_400_000L;
 
-  Kind(
+  SettingType(
       String words,
       BiFunction<String, TrainingRun, ?> reader,
       Predicate<Object> allows,
@@ -50,21 +50,21 @@ public record Kind(
     this(words, reader, allows, writer, Set.of(), NO_FILE);
   }
 
-  Kind needing(String... settings) {
-    return new Kind(words, reader, allows, writer, Set.of(settings), file);
+  SettingType needing(String... settings) {
+    return new SettingType(words, reader, allows, writer, Set.of(settings), file);
   }
 
   /** The word none unsets it, even if an earlier run had it. */
-  Kind orNone() {
-    return new Kind(
+  SettingType orNone() {
+    return new SettingType(
         words + ", or none",
         (text, run) -> text.equals("none") ? Optional.empty() : reader.apply(text, run),
         allows,
         writer);
   }
 
-  Kind orFile(String regex) {
-    return new Kind(words, reader, allows, writer, needs, Pattern.compile(regex));
+  SettingType orFile(String regex) {
+    return new SettingType(words, reader, allows, writer, needs, Pattern.compile(regex));
   }
 
   /** The value; if it names a file, with a path that starts in the directory. */
@@ -75,28 +75,28 @@ public record Kind(
         : text;
   }
 
-  static Kind atLeast(long least) {
+  static SettingType atLeast(long least) {
     return whole("a whole number of at least " + least, least, Integer.MAX_VALUE);
   }
 
-  static Kind whole(String words, long least, long most) {
-    return new Kind(
+  static SettingType whole(String words, long least, long most) {
+    return new SettingType(
         words,
         (text, run) -> Long.valueOf(text),
         value -> ((Number) value).longValue() >= least && ((Number) value).longValue() <= most,
         String::valueOf);
   }
 
-  static Kind number(String words, DoublePredicate range) {
-    return new Kind(
+  static SettingType number(String words, DoublePredicate range) {
+    return new SettingType(
         words,
         (text, run) -> Double.valueOf(text),
         value -> Double.isFinite((double) value) && range.test((double) value),
         value -> String.valueOf(value).replaceFirst("\\.0$", ""));
   }
 
-  static Kind choice(Map<String, ?> values) {
-    return new Kind(
+  static SettingType choice(Map<String, ?> values) {
+    return new SettingType(
         "one of " + String.join(", ", new TreeMap<>(values).keySet()),
         (text, run) -> values.get(text),
         values::containsValue,
@@ -110,7 +110,7 @@ public record Kind(
 
   /** An enum constant, written as {@code last-value}. */
   @SafeVarargs
-  static <E extends Enum<E>> Kind choice(E... constants) {
+  static <E extends Enum<E>> SettingType choice(E... constants) {
     Map<String, E> values = new TreeMap<>();
     for (E constant : constants) {
       values.put(word(constant), constant);
@@ -123,8 +123,8 @@ public record Kind(
   }
 
   /** A duration in milliseconds, written as {@code 60s}. */
-  static Kind duration() {
-    return new Kind(
+  static SettingType duration() {
+    return new SettingType(
         "a duration such as 60s, 5m or 1h, at most 365d",
         (text, run) -> {
           Matcher form = DURATION.matcher(text);
@@ -133,9 +133,9 @@ public record Kind(
           }
           long number = Long.parseLong(form.group(1));
           long unit = MILLIS.get(form.group(2));
-          return number > MOST_MILLIS / unit ? MOST_MILLIS + 1 : number * unit;
+          return number > MAX_MILLIS / unit ? MAX_MILLIS + 1 : number * unit;
         },
-        value -> (long) value >= 1 && (long) value <= MOST_MILLIS,
+        value -> (long) value >= 1 && (long) value <= MAX_MILLIS,
         value ->
             MILLIS.entrySet().stream()
                 .filter(unit -> (long) value % unit.getValue() == 0)
@@ -145,8 +145,8 @@ public record Kind(
   }
 
   /** A value with its own notation. */
-  static Kind custom(
+  static SettingType custom(
       String words, BiFunction<String, TrainingRun, ?> reader, Function<Object, String> writer) {
-    return new Kind(words, reader, value -> true, writer);
+    return new SettingType(words, reader, value -> true, writer);
   }
 }

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * @param means of the classes, whitened
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-public record KnownPhotos(
+public record NoveltyDetector(
     double head, double images, double limit, float[][] whitening, float[][] means) {
 
   /** This share of the known photos is within the limit. */
@@ -40,12 +40,12 @@ public record KnownPhotos(
   private static final double RIDGE = 0.01;
 
   /** Fewer cannot show where the limit is. */
-  private static final int LEAST_PHOTOS = 20;
+  private static final int MIN_PHOTOS = 20;
 
-  private static final int MOST_PHOTOS = 1000;
+  private static final int MAX_PHOTOS = 1000;
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  public KnownPhotos {
+  public NoveltyDetector {
     checkArgument(
         limit > 0
             && means.length > 0
@@ -55,7 +55,7 @@ public record KnownPhotos(
   }
 
   /** Without a limit yet. Both arguments have all features, and only the used ones count. */
-  static KnownPhotos of(
+  static NoveltyDetector of(
       double[][] covariance,
       double[][] means,
       double images,
@@ -68,7 +68,8 @@ public record KnownPhotos(
         Stream.of(means)
             .map(mean -> whiten(whitening, Arrays.stream(used).mapToDouble(i -> mean[i]).toArray()))
             .toArray(float[][]::new);
-    return new KnownPhotos(head(stack, parameters), images, Double.MAX_VALUE, whitening, whitened);
+    return new NoveltyDetector(
+        head(stack, parameters), images, Double.MAX_VALUE, whitening, whitened);
   }
 
   private static ParameterTensor weight(LayerStack stack) {
@@ -112,18 +113,18 @@ public record KnownPhotos(
    * @param isUnseen false if the sums may have them. They then look nearer than new ones would
    * @throws DataFormatException if they are too few
    */
-  public KnownPhotos limitedBy(
+  public NoveltyDetector limitedBy(
       Dataset photos, boolean isUnseen, LayerStack stack, float[] parameters, Mask mask) {
-    if (photos.size() < LEAST_PHOTOS) {
+    if (photos.size() < MIN_PHOTOS) {
       throw new DataFormatException(
           "There are %d photos of its classes, but the answer 'unknown' needs %d.",
-          photos.size(), LEAST_PHOTOS);
+          photos.size(), MIN_PHOTOS);
     }
     CompactStack compact = CompactStack.of(stack, mask);
     float[] left = compact.parameters(parameters);
     int[] used = usedFeatures(compact.stack(), left);
     ParameterTensor weight = weight(compact.stack());
-    double[] distances = new double[Math.min(MOST_PHOTOS, photos.size())];
+    double[] distances = new double[Math.min(MAX_PHOTOS, photos.size())];
     try (ForwardPass pass = new ForwardPass(compact.stack(), left, compact.mask())) {
       for (int i = 0; i < distances.length; i++) {
         pass.run(photos, (int) ((long) i * photos.size() / distances.length));
@@ -135,7 +136,7 @@ public record KnownPhotos(
         distances[Math.min(distances.length - 1, (int) (KNOWN * (distances.length + 1)))];
     // The distance that a photo would have if the covariance lacked it (Sherman-Morrison).
     double leftOut = isUnseen ? found : found / Math.max(0.5, 1 - found / images);
-    return new KnownPhotos(head, images, leftOut, whitening, means);
+    return new NoveltyDetector(head, images, leftOut, whitening, means);
   }
 
   /**
@@ -181,10 +182,10 @@ public record KnownPhotos(
    *
    * @throws DataFormatException if it is damaged, or cannot be read
    */
-  public static Optional<KnownPhotos> read(Path file) {
+  public static Optional<NoveltyDetector> read(Path file) {
     try {
       return Files.exists(file)
-          ? Optional.of(JSON.readValue(file.toFile(), KnownPhotos.class))
+          ? Optional.of(JSON.readValue(file.toFile(), NoveltyDetector.class))
           : Optional.empty();
     } catch (IOException | NullPointerException e) {
       throw new DataFormatException(

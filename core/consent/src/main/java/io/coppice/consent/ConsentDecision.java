@@ -7,13 +7,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Whether a partner takes a step in a run: the result of {@link ConsentRules#decide}. */
-public sealed interface Decision {
+public sealed interface ConsentDecision {
 
   /** The state after the decision. The caller stores it before it acts. */
   ConsentState state();
 
   /** The partner takes part. */
-  record Join(ConsentState state) implements Decision {}
+  record Join(ConsentState state) implements ConsentDecision {}
 
   /**
    * The partner stays out until its owner agrees. The owner may have said no before.
@@ -21,10 +21,10 @@ public sealed interface Decision {
    * @param partners whom the question is about; empty for other subjects
    */
   record Ask(ConsentState state, Objection why, Subject subject, Set<Partner> partners)
-      implements Decision {}
+      implements ConsentDecision {}
 
   /** The partner stays out, and there is no question to ask. */
-  record Refuse(ConsentState state, Objection why) implements Decision {}
+  record Refuse(ConsentState state, Objection why) implements ConsentDecision {}
 
   /** What an owner is asked about. */
   enum Subject {

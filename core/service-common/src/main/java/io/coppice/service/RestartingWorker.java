@@ -13,9 +13,9 @@ import org.slf4j.LoggerFactory;
  * A thread that restarts its work after a failure, until the work ends by itself or is stopped.
  * What is left to do follows from the log, so starting over is always safe.
  */
-public class Supervised<W extends Supervised.Work> implements AutoCloseable {
+public class RestartingWorker<W extends RestartingWorker.Work> implements AutoCloseable {
 
-  private static final Logger LOG = LoggerFactory.getLogger(Supervised.class);
+  private static final Logger LOG = LoggerFactory.getLogger(RestartingWorker.class);
   private static final Duration PAUSE = Duration.ofSeconds(2);
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
@@ -48,7 +48,7 @@ public class Supervised<W extends Supervised.Work> implements AutoCloseable {
    * @param context of its log lines
    * @param failures counts the attempts that failed
    */
-  public Supervised(
+  public RestartingWorker(
       String name, Supplier<RunContext> context, Supplier<W> attempts, Counter failures) {
     this.thread = new Thread(this::supervise, name);
     this.context = context;

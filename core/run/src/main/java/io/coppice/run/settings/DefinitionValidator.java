@@ -36,10 +36,10 @@ import java.util.Optional;
  * Checks whether a definition is valid. Writers and readers use the same rules, so all of them
  * agree. Pruning policies check their own settings.
  */
-public final class Rules {
+public final class DefinitionValidator {
 
-  public static final int LEAST_KEEPERS = 2;
-  public static final int MOST_KEEPERS = 10;
+  public static final int MIN_KEEPERS = 2;
+  public static final int MAX_KEEPERS = 10;
 
   private final TrainingRun run;
   private final List<Problem> problems = new ArrayList<>();
@@ -47,13 +47,13 @@ public final class Rules {
   /** Adam moves each parameter by about this much per round. */
   private static final double LARGEST_ADAM_RATE = 0.1;
 
-  private Rules(TrainingRun run) {
+  private DefinitionValidator(TrainingRun run) {
     this.run = run;
   }
 
   /** All problems of a definition; empty if it is valid. */
   public static List<Problem> problems(TrainingRun run) {
-    Rules rules = new Rules(run);
+    DefinitionValidator rules = new DefinitionValidator(run);
     Settings.ALL.forEach(rules::range);
     if (rules.problems.isEmpty()) {
       rules.agents();
@@ -89,7 +89,7 @@ public final class Rules {
    * and keeper checks this, too. The audit does not.
    */
   public static List<Problem> refusals(TrainingRun run) {
-    Rules rules = new Rules(run);
+    DefinitionValidator rules = new DefinitionValidator(run);
     if (run.getPrivacy() != null && !RunDefinition.hasDifferentialPrivacy(run)) {
       rules.expect(
           run.getParticipation().getParticipants() == null,
@@ -310,7 +310,7 @@ public final class Rules {
         "shard-values is %d; it must be at most %d with encoding.importance %s.",
         run.getShardValues(),
         largestShard,
-        Kind.word(importance));
+        SettingType.word(importance));
   }
 
   private void network() {
@@ -416,7 +416,7 @@ public final class Rules {
                     "data.pictures.size",
                     "data.pictures.size is %s in %s, but model.input is %s; leave one of them out.",
                     format.size(),
-                    Kind.word(format.colours()),
+                    SettingType.word(format.colours()),
                     input));
   }
 }

@@ -3,10 +3,10 @@ package io.coppice.serving;
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.coppice.serving.RecordPredictor.Answer;
+import io.coppice.common.Csv;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.predict.Prediction;
-import io.coppice.common.Csv;
+import io.coppice.serving.RecordPredictor.Answer;
 import java.io.IOException;
 import java.io.Writer;
 import java.math.BigDecimal;
@@ -19,7 +19,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
-final class AnswerWriter {
+final class PredictionWriter {
 
   private static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
@@ -33,12 +33,13 @@ final class AnswerWriter {
    * @param out the caller flushes and closes it
    * @param keys titles of the columns that say what an answer is about
    */
-  AnswerWriter(Writer out, boolean isJson, List<String> keys, DataSpec model) throws IOException {
+  PredictionWriter(Writer out, boolean isJson, List<String> keys, DataSpec model)
+      throws IOException {
     this(out, isJson, titles(keys, model));
   }
 
   /** For rows with other columns than a whole prediction. */
-  AnswerWriter(Writer out, boolean isJson, List<String> titles) throws IOException {
+  PredictionWriter(Writer out, boolean isJson, List<String> titles) throws IOException {
     this.out = out;
     this.isJson = isJson;
     this.titles = titles;

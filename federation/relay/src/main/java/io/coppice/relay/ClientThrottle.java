@@ -58,15 +58,15 @@ import org.apache.kafka.common.cache.LRUCache;
  * request waits until then. So a flood slows down nobody but its sender. Closing a connection is
  * always safe, because clients repeat every request.
  */
-final class Gate implements NettyServerCustomizer {
+final class ClientThrottle implements NettyServerCustomizer {
 
   static final AttributeKey<Connection> CONNECTION = AttributeKey.valueOf("coppice-connection");
 
   /** Of each partner, and of all strangers together. */
-  static final int MOST_CONNECTIONS = 500;
+  static final int MAX_CONNECTIONS = 500;
 
   /** Of a client's requests and answers that are on their way. */
-  private static final long MOST_BYTES = 16 << 20;
+  private static final long MAX_BYTES = 16 << 20;
 
   // Prices, in nanoseconds of one core. They are several times what the work takes.
   private static final long HANDSHAKE = 80_000_000;
@@ -131,7 +131,7 @@ final class Gate implements NettyServerCustomizer {
   /** Of all answers that are on their way. */
   private long answerBytes;
 
-  Gate(Sessions sessions, Optional<SSLContext> tls, Path spools) {
+  ClientThrottle(Sessions sessions, Optional<SSLContext> tls, Path spools) {
     this.spools = spools;
     this.sessions = sessions;
     this.tls = tls;
@@ -287,8 +287,8 @@ final class Gate implements NettyServerCustomizer {
      * a connection for each request. So both pay less than a stranger, unless the partner floods.
      */
     private long takeOverHandshake() {
-      synchronized (Gate.this) {
-        boolean floods = client.due - System.nanoTime() > SLACK / 10 || client.bytes >= MOST_BYTES;
+      synchronized (ClientThrottle.this) {
+        boolean floods = client.due - System.nanoTime() > SLACK / 10 || client.bytes >= MAX_BYTES;
         address.due -= floods ? 0 : paid;
         paid = 0;
         return floods ? HANDSHAKE : TURN;
@@ -379,7 +379,7 @@ final class Gate implements NettyServerCustomizer {
     }
 
     private void pay(long nanos) {
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         client.due = Math.max(client.due, System.nanoTime() - SLACK) + nanos / CORES;
         due = client.due;
         paid += client == address ? nanos / CORES : 0;
@@ -388,9 +388,9 @@ final class Gate implements NettyServerCustomizer {
 
     /** Reserves memory until the answer is sent. Returns false if the client has used its share. */
     private boolean hold(long more) {
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         boolean fits =
-            client.bytes < MOST_BYTES && !client.isTooFarBehind() && client.pool.contains(this);
+            client.bytes < MAX_BYTES && !client.isTooFarBehind() && client.pool.contains(this);
         if (fits) {
           client.bytes += more;
           bytes += more;
@@ -412,14 +412,14 @@ final class Gate implements NettyServerCustomizer {
 
     /** Whether all clients together hold much memory, as when a thousand slow ones read at once. */
     boolean isCrowded() {
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         return answerBytes > Runtime.getRuntime().maxMemory() / 8;
       }
     }
 
     /** Like {@link #hold}, for an answer. */
     boolean holdAnswer(long more) {
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         boolean fits = hold(more);
         answer += fits ? more : 0;
         answerBytes += fits ? more : 0;
@@ -436,14 +436,14 @@ final class Gate implements NettyServerCustomizer {
 
     private void end() {
       dropUpload();
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         release();
         head = null;
       }
     }
 
     private void leave() {
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         release();
         client.connections -= client.pool.remove(this) ? 1 : 0;
       }
@@ -451,14 +451,14 @@ final class Gate implements NettyServerCustomizer {
 
     /** In a full pool, the client with the most connections loses its oldest. */
     private void moveTo(Client next) {
-      synchronized (Gate.this) {
+      synchronized (ClientThrottle.this) {
         if (client != null) {
           leave();
         }
         client = next;
         client.connections++;
         client.pool.add(this);
-        if (client.pool.size() > MOST_CONNECTIONS) {
+        if (client.pool.size() > MAX_CONNECTIONS) {
           Connection oldest = Collections.max(client.pool, comparingInt(c -> c.client.connections));
           oldest.leave();
           oldest.channel.close();

@@ -14,13 +14,13 @@ import org.junit.jupiter.api.Timeout;
 import org.slf4j.MDC;
 
 @Timeout(value = 1, unit = TimeUnit.MINUTES)
-class SupervisedTest {
+class RestartingWorkerTest {
 
   private final Counter failures = new SimpleMeterRegistry().counter("failures");
   private final List<Attempt> attempts = new CopyOnWriteArrayList<>();
 
   /** Fails at first; the second one works until it is stopped. */
-  private final class Attempt extends Supervised.Work {
+  private final class Attempt extends RestartingWorker.Work {
     private final boolean fails = attempts.isEmpty();
     private final CountDownLatch begun = new CountDownLatch(1);
     private final CountDownLatch released = new CountDownLatch(1);
@@ -52,7 +52,8 @@ class SupervisedTest {
 
   @Test
   void workThatFailsStartsOverAndEndsWhenItIsStopped() throws Exception {
-    var supervised = new Supervised<>("keeper", () -> RunContext.of("r"), Attempt::new, failures);
+    var supervised =
+        new RestartingWorker<>("keeper", () -> RunContext.of("r"), Attempt::new, failures);
     supervised.start();
     while (supervised.fault().isEmpty()) {
       Thread.sleep(10);

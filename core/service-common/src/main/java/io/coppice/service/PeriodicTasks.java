@@ -13,9 +13,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Repeats tasks, each in a thread of its own, because one may wait for a person or a link for days.
  */
-public final class Chores implements AutoCloseable {
+public final class PeriodicTasks implements AutoCloseable {
 
-  private static final Logger LOG = LoggerFactory.getLogger(Chores.class);
+  private static final Logger LOG = LoggerFactory.getLogger(PeriodicTasks.class);
 
   /** A task that reads a terminal cannot be interrupted. */
   private static final Duration LONGEST_STOP = Duration.ofSeconds(3);
@@ -27,7 +27,7 @@ public final class Chores implements AutoCloseable {
   /**
    * @param onFailure is told of a failure once, until its task succeeds again
    */
-  public Chores(Consumer<String> onFailure) {
+  public PeriodicTasks(Consumer<String> onFailure) {
     this.onFailure = onFailure;
   }
 

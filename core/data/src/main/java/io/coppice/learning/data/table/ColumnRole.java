@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 /**
  * What a column is for, guessed from its title and its cells. Only {@link #VALUES} are features.
  */
-enum Role {
+enum ColumnRole {
   VALUES(""),
   /** The user has named it. */
   TOGETHER("groups rows"),
@@ -116,7 +116,7 @@ enum Role {
   /** Why such a column is left out. */
   final String reason;
 
-  Role(String reason) {
+  ColumnRole(String reason) {
     this.reason = reason;
   }
 
@@ -197,7 +197,7 @@ enum Role {
     String title = title(column.title());
     boolean fits =
         title.matches(SURVIVAL)
-            || (title.matches(DURATION) && others.stream().anyMatch(Role::isEvent));
+            || (title.matches(DURATION) && others.stream().anyMatch(ColumnRole::isEvent));
     return fits
         && column.role() == VALUES
         && column.isNumber()
@@ -227,7 +227,7 @@ enum Role {
     return words.strip().toLowerCase(Locale.ROOT);
   }
 
-  static Role of(Column column) {
+  static ColumnRole of(Column column) {
     String title = title(column.title());
     boolean isNumber = column.isNumber();
     // Trials number their patients by site: 12.07 is the seventh of site 12.
@@ -252,8 +252,8 @@ enum Role {
     return isNumber ? ofNumbers(column, title) : ofWords(column, title);
   }
 
-  private static Role ofNumbers(Column column, String title) {
-    if (column.filled() < RareValueSuppression.LEAST_COUNTED) {
+  private static ColumnRole ofNumbers(Column column, String title) {
+    if (column.filled() < RareValueSuppression.MIN_COUNTED) {
       return VALUES;
     }
     double least = column.range().getMin();
@@ -277,11 +277,11 @@ enum Role {
 
   /** One person may have many rows. */
   private static boolean isUniqueButForOne(Column column) {
-    return column.different() >= RareValueSuppression.LEAST_COUNTED
+    return column.different() >= RareValueSuppression.MIN_COUNTED
         && column.counts().values().stream().filter(rows -> rows > 1).count() <= 1;
   }
 
-  private static Role ofWords(Column column, String title) {
+  private static ColumnRole ofWords(Column column, String title) {
     boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
     boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
     boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
