@@ -77,7 +77,8 @@ public final class Partners {
     run.getEncoding().setImportance(TensorEncoding.INT64);
     return run.setTrustedKeys(trusted)
         .setPrivacy(
-            new Privacy(partners, names(), Math.min(3, keys.size()), RANGE, null, null, null));
+            new Privacy(
+                partners, names(), Math.min(3, keys.size()), RANGE, null, null, null, 0, 0));
   }
 
   /** Lets noise protect the records of a private run. */

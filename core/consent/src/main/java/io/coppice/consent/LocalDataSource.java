@@ -275,7 +275,8 @@ public final class LocalDataSource implements PartnerData {
         data.holdOut(),
         data.initialPruning(),
         fitted ->
-            hasNoise ? describe(run, data.train(), fitted) : choose(run, data.train(), fitted));
+            hasNoise ? describe(run, data.train(), fitted) : choose(run, data.train(), fitted),
+        Optional.empty());
   }
 
   /** The run may have another label than the one that was checked when the data were read. */

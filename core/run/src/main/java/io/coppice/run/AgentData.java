@@ -3,6 +3,8 @@ package io.coppice.run;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.RareValueSuppression;
+import io.coppice.learning.data.table.ValidationSplit;
+import java.util.BitSet;
 import java.util.Optional;
 import java.util.function.IntConsumer;
 import java.util.function.UnaryOperator;
@@ -11,19 +13,45 @@ import java.util.function.UnaryOperator;
  * The data on one device. They never leave it.
  *
  * @param train samples to train on, at least 1
- * @param holdOut samples to evaluate on if the run asks the agents to
+ * @param holdOut samples to evaluate on if the run asks the agents to. After {@link #preprocess}
+ *     for a run that {@linkplain RunDefinition#holdsOut holds out}, its validation rows; empty if
+ *     they are too few
  * @param initialPruning samples for initial pruning; if empty, they are drawn from {@code train}
  * @param privately chooses those of the fitted training samples that a private run may use
+ * @param split empty for data that never change, which need no memory of their split
  */
 public record AgentData(
     Dataset train,
     Optional<Dataset> holdOut,
     Optional<Dataset> initialPruning,
-    UnaryOperator<Dataset> privately) {
+    UnaryOperator<Dataset> privately,
+    Optional<Split> split) {
+
+  /**
+   * The rows of {@code train} that validate instead.
+   *
+   * @param heldOut by {@link Dataset#position}
+   * @param privately chooses those of them, fitted, that a private run without noise may use
+   */
+  public record Split(BitSet heldOut, UnaryOperator<Dataset> privately) {
+
+    /** The held-out rows of some data. */
+    public Dataset validation(Dataset data) {
+      return data.where(i -> heldOut.get(data.position(i)));
+    }
+
+    /** The other rows. */
+    public Dataset training(Dataset data) {
+      return data.where(i -> !heldOut.get(data.position(i)));
+    }
+  }
+
+  /** The rule of 50 also holds for validation. */
+  private static final int MIN_VALIDATED = 50;
 
   /** Data that do not change. */
   public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
-    this(train, holdOut, initialPruning, UnaryOperator.identity());
+    this(train, holdOut, initialPruning, UnaryOperator.identity(), Optional.empty());
   }
 
   /** Training data only. */
@@ -34,7 +62,7 @@ public record AgentData(
   /** The same data, with a further choice of what a private run may use. */
   public AgentData choosing(UnaryOperator<Dataset> further) {
     return new AgentData(
-        train, holdOut, initialPruning, fitted -> further.apply(privately.apply(fitted)));
+        train, holdOut, initialPruning, fitted -> further.apply(privately.apply(fitted)), split);
   }
 
   /**
@@ -50,22 +78,52 @@ public record AgentData(
    * @param checkPeople gets their number, in a private run without differential privacy
    */
   AgentData preprocess(RunDefinition run, IntConsumer checkPeople) {
-    return new AgentData(
-        toTrain(run, checkPeople),
-        holdOut.map(run::preprocess),
-        initialPruning.map(run::preprocess));
+    Dataset fitted = run.fitToTrain(train);
+    Split rows = split(run);
+    if (!run.isPrivate()) {
+      return with(
+          run,
+          RareValueSuppression.withoutWildValues(rows.training(fitted)),
+          Optional.of(rows.validation(fitted)).filter(own -> own.people() >= MIN_VALIDATED));
+    }
+    if (run.hasDifferentialPrivacy()) {
+      Dataset chosen = privately.apply(fitted);
+      return with(run, rows.training(chosen), Optional.of(rows.validation(chosen)));
+    }
+    Dataset chosen = privately.apply(rows.training(fitted));
+    checkPeople.accept(RareValueSuppression.people(chosen));
+    return with(
+        run,
+        RareValueSuppression.protect(chosen),
+        Optional.of(rows.privately().apply(rows.validation(fitted)))
+            .filter(AgentData::mayValidate)
+            .map(RareValueSuppression::protect));
   }
 
-  private Dataset toTrain(RunDefinition run, IntConsumer checkPeople) {
-    Dataset fitted = run.fitToTrain(train);
-    if (!run.isPrivate()) {
-      return RareValueSuppression.withoutWildValues(fitted);
+  /** Whether fitted held-out rows have enough people for a public sum without noise. */
+  public static boolean mayValidate(Dataset heldOut) {
+    return heldOut.size() >= MIN_VALIDATED && RareValueSuppression.people(heldOut) >= MIN_VALIDATED;
+  }
+
+  private Split split(RunDefinition run) {
+    if (!run.holdsOut()) {
+      return new Split(new BitSet(), UnaryOperator.identity());
     }
-    Dataset chosen = privately.apply(fitted);
-    if (run.hasDifferentialPrivacy()) {
-      return chosen;
-    }
-    checkPeople.accept(RareValueSuppression.people(chosen));
-    return RareValueSuppression.protect(chosen);
+    return split.orElseGet(
+        () -> {
+          ValidationSplit rule = ValidationSplit.of(run.definition().getSeed(), train);
+          ValidationSplit fitted =
+              run.hasDifferentialPrivacy()
+                  ? rule
+                  : rule.fittedTo(train.hasClasses() ? train.labelled() : train);
+          return new Split(fitted.heldOut(train), UnaryOperator.identity());
+        });
+  }
+
+  private AgentData with(RunDefinition run, Dataset training, Optional<Dataset> validation) {
+    return new AgentData(
+        training,
+        run.holdsOut() ? validation : holdOut.map(run::preprocess),
+        initialPruning.map(run::preprocess));
   }
 }

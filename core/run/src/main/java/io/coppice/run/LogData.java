@@ -117,7 +117,7 @@ public final class LogData {
                       .map(
                           r ->
                               new ColumnRamps(
-                                  r.knots(), r.means(), r.deviation(), r.marksMissing()))
+                                  r.knots(), r.means(), r.deviation(), r.marksMissing(), false))
                       .orElse(null))
               .build();
       case Feature.Category category ->

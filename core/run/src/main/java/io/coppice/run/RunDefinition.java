@@ -90,6 +90,9 @@ public record RunDefinition(
   /** The policy under which the mask never changes. */
   public static final String NO_PRUNING = "none";
 
+  /** The algorithm of {@linkplain #isSteered steered} runs. */
+  public static final String TABLE_ALGORITHM = "fedavg-table";
+
   /**
    * Reads a definition.
    *
@@ -270,6 +273,21 @@ public record RunDefinition(
   /** Whether a definition has {@code privacy.epsilon}. */
   public static boolean hasDifferentialPrivacy(TrainingRun run) {
     return run.getPrivacy() != null && run.getPrivacy().getEpsilon() != null;
+  }
+
+  /** Whether validation sums in every round decide the learning rate, the width and the end. */
+  public boolean isSteered() {
+    return isSteered(definition);
+  }
+
+  /** The same for a definition that may be incomplete. */
+  public static boolean isSteered(TrainingRun run) {
+    return TABLE_ALGORITHM.equals(run.getAlgorithm());
+  }
+
+  /** Whether agents set rows aside to validate the model, with or without noise. */
+  public boolean holdsOut() {
+    return isSteered() || (isPrivate() && definition.getPrivacy().getValidationRounds() > 0);
   }
 
   /** The round of another run that this one continues from, if any. */

@@ -109,7 +109,7 @@ class SumAlgorithmTest {
   @Test
   void onlyDifferentialPrivacyClipsEachUnit() throws InterruptedException {
     assertThat(update(after())).containsExactly(30_000, 40_000);
-    definition.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, null));
+    definition.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, null, 0, 0));
     assertThat(update(after())).containsExactly(2990, 3990);
   }
 

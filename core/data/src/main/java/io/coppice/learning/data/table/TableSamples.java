@@ -63,12 +63,8 @@ public record TableSamples(
     Labels labels = classes.labels(table, rows, areNumbers);
     Dataset.Shape shape = new Dataset.Shape(columns().size(), 1, length, labels.outputs());
     // No mapping may turn a person into a new one.
-    List<Column> values =
-        table.columns().stream()
-            .filter(c -> c.role() == ColumnRole.VALUES && table.isInFile(c))
-            .map(Column::original)
-            .toList();
-    List<String> titles = values.stream().map(Column::title).toList();
+    List<Column> values = values();
+    List<String> titles = valueTitles();
     SampleGroups people =
         new NamedPeople(
             rows,
@@ -113,6 +109,18 @@ public record TableSamples(
       }
     }
     return label;
+  }
+
+  private List<Column> values() {
+    return table.columns().stream()
+        .filter(c -> c.role() == ColumnRole.VALUES && table.isInFile(c))
+        .map(Column::original)
+        .toList();
+  }
+
+  /** The titles of the columns whose cells tell rows without a name apart. */
+  List<String> valueTitles() {
+    return values().stream().map(Column::title).toList();
   }
 
   /** The row that has a sample's label. */

@@ -1,0 +1,96 @@
+package io.coppice.learning.training;
+
+import io.coppice.learning.data.Dataset;
+import io.coppice.learning.engine.KernelPolicy;
+import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.Architecture;
+import io.coppice.learning.nn.Loss;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.IntToDoubleFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Measures squared errors on held-out records: of probabilities (the Brier score), or of scaled
+ * numbers. Rare classes weigh as in training. The cap limits what one person adds to a sum.
+ *
+ * @param cap the largest error of a sample, above 0. An answer that is no number has this error
+ */
+public record CappedError(Architecture architecture, Loss loss, double cap) {
+
+  private static final int BATCH = 64;
+
+  /**
+   * The errors of a model.
+   *
+   * @param model all parameters, in layout order; pruned ones are ignored
+   * @param data as inputs of the network
+   * @return for each of {@link Dataset#records}, the mean over its samples, from 0 to the cap; NaN
+   *     if none of them has a known label
+   */
+  public double[] of(float[] model, Mask mask, Dataset data) {
+    double[] errors = new double[data.size()];
+    try (Predictor answers =
+        new Predictor(architecture, loss, model, mask, BATCH, KernelPolicy.USUAL)) {
+      for (int i = 0; i < errors.length; i++) {
+        int row = i % BATCH;
+        if (row == 0) {
+          answers.read(data, i, Math.min(BATCH, errors.length - i));
+          answers.compute();
+        }
+        errors[i] =
+            error(
+                data,
+                i,
+                c ->
+                    architecture.predictsNumber()
+                        ? answers.logit(row, c)
+                        : answers.probability(row, c));
+      }
+    }
+    return byRecord(data, i -> errors[i]);
+  }
+
+  /**
+   * The same for guessing: the run's mean, or the weighted share of each class.
+   *
+   * @param shares how frequent each class is; empty if all are equal
+   * @param weights of the classes in training; empty if all are equal
+   */
+  public double[] ofGuessing(List<Double> shares, List<Double> weights, Dataset data) {
+    double[] weighted = new double[architecture.classes()];
+    Arrays.setAll(
+        weighted,
+        c -> (shares.isEmpty() ? 1 : shares.get(c)) * (weights.isEmpty() ? 1 : weights.get(c)));
+    double sum = Arrays.stream(weighted).sum();
+    return byRecord(
+        data, i -> error(data, i, c -> architecture.predictsNumber() ? 0 : weighted[c] / sum));
+  }
+
+  private double error(Dataset data, int sample, IntToDoubleFunction answer) {
+    if (!data.isKnown(sample)) {
+      return 0;
+    }
+    float target = data.targetValue(sample);
+    double squares = 0;
+    for (int c = 0; c < architecture.classes(); c++) {
+      double wanted = architecture.predictsNumber() ? target : c == target ? 1 : 0;
+      squares += Math.pow(answer.applyAsDouble(c) - wanted, 2);
+    }
+    double error = data.weight(sample) * squares;
+    return error < cap ? error : cap;
+  }
+
+  private static double[] byRecord(Dataset data, IntToDoubleFunction errors) {
+    return Stream.of(data.records())
+        .mapToDouble(
+            own ->
+                IntStream.of(own)
+                    .filter(data::isKnown)
+                    .mapToDouble(errors)
+                    .average()
+                    .orElse(Double.NaN))
+        .toArray();
+  }
+}
