@@ -16,7 +16,7 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-planner</artifactId>
+      <artifactId>coppice-experiments</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

@@ -117,8 +117,12 @@ final class DenseLinear implements WeightComputation {
   @Override
   public void store(float[] parameters, int offset) {
     for (int row = 0; row < rows; row++) {
+      if (factors == null) {
+        System.arraycopy(weights, row * pitch, parameters, offset + row * columns, columns);
+        continue;
+      }
       for (int column = 0; column < columns; column++) {
-        if (factors == null || factors[row * pitch + column] != 0) {
+        if (factors[row * pitch + column] != 0) {
           parameters[offset + row * columns + column] = weights[row * pitch + column];
         }
       }

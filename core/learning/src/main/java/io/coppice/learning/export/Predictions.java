@@ -11,6 +11,7 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Predictor;
 import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -111,6 +112,23 @@ public final class Predictions {
       return Math.abs(values[sample][0] - inputs.target().get().number(inputs.targetValue(sample)));
     }
     return inputs.isKnown(sample) && predicted[sample] == inputs.label(sample) ? 0 : 1;
+  }
+
+  /**
+   * The sum of the predicted numbers over that of the true ones. Empty unless the labels are
+   * amounts: none negative, and not all 0.
+   */
+  public OptionalDouble totalRatio() {
+    Target target = inputs().target().orElseThrow();
+    DoubleSummaryStatistics truth =
+        IntStream.of(labelled())
+            .mapToDouble(i -> target.number(inputs().targetValue(i)))
+            .summaryStatistics();
+    double rounding = 1e-5 * target.deviation();
+    return truth.getMin() > -rounding && truth.getMax() > rounding
+        ? OptionalDouble.of(
+            IntStream.of(labelled()).mapToDouble(i -> values(i)[0]).sum() / truth.getSum())
+        : OptionalDouble.empty();
   }
 
   /** The mean {@link #error} of labelled samples; NaN without any. */

@@ -25,7 +25,7 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
    */
   public static ClippedGradientSum of(
       LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {
-    return of(trainer, data, model, mask, sensitivity, (_, _, _) -> 1);
+    return of(trainer, data, model, mask, sensitivity, (_, _) -> 1);
   }
 
   /**
@@ -46,12 +46,8 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
       double sensitivity,
       List<Double> classWeights) {
     Scaling scaling =
-        (before, after, samples) -> {
-          double squares = 0;
-          for (int i = 0; i < before.length; i++) {
-            double change = after[i] - before[i];
-            squares += change * change;
-          }
+        (change, samples) -> {
+          double squares = squares(change);
           double length = trainer.relativeError(classWeights) / samples;
           return squares == 0 ? 0 : (float) (length / Math.sqrt(squares));
         };
@@ -60,7 +56,7 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
 
   /** The factor on the step of one of a record's samples. */
   private interface Scaling {
-    float of(float[] before, float[] after, int samples);
+    float of(float[] change, int samples);
   }
 
   private static ClippedGradientSum of(
@@ -73,6 +69,7 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
     // All records share these vectors: collecting one for each took longer than the training.
     float[] before = mask.appliedTo(model);
     float[] after = before.clone();
+    float[] change = new float[model.length];
     float[] step = new float[model.length];
     // Samples without a known label are computed, too. Otherwise the time would count a class.
     float[] discarded = new float[model.length];
@@ -82,8 +79,9 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
       Arrays.fill(step, 0);
       for (int sample : samples) {
         trainer.step(data, sample, before, mask, after);
-        float factor = scaling.of(before, after, samples.length);
-        addChange(before, after, factor, data.isKnown(sample) ? step : discarded);
+        subtract(after, before, change);
+        addScaled(
+            change, scaling.of(change, samples.length), data.isKnown(sample) ? step : discarded);
       }
       leftOut += add(step, sensitivity, numbers) ? 0 : 1;
     }
@@ -91,18 +89,40 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
         Arrays.stream(mask.activeIndexes()).mapToLong(i -> numbers[i]).toArray(), leftOut);
   }
 
-  private static void addChange(float[] before, float[] after, float factor, float[] step) {
-    for (int i = 0; i < step.length; i++) {
-      step[i] += factor * (after[i] - before[i]);
+  private static void subtract(float[] after, float[] before, float[] change) {
+    for (int i = 0; i < change.length; i++) {
+      change[i] = after[i] - before[i];
     }
+  }
+
+  private static void addScaled(float[] change, float factor, float[] step) {
+    for (int i = 0; i < step.length; i++) {
+      step[i] += factor * change[i];
+    }
+  }
+
+  /** Adds four squares at a time, because each addition to the sum waits for the one before. */
+  private static double squares(float[] values) {
+    double sum = 0;
+    int i = 0;
+    for (; i < values.length - 3; i += 4) {
+      sum +=
+          (square(values[i]) + square(values[i + 1]))
+              + (square(values[i + 2]) + square(values[i + 3]));
+    }
+    for (; i < values.length; i++) {
+      sum += square(values[i]);
+    }
+    return sum;
+  }
+
+  private static double square(double value) {
+    return value * value;
   }
 
   /** Clips the step of one record, and adds it. Returns false if it is not finite. */
   public static boolean add(float[] step, double sensitivity, long[] numbers) {
-    double squares = 0;
-    for (double value : step) {
-      squares += value * value;
-    }
+    double squares = squares(step);
     if (!Double.isFinite(squares)) {
       return false;
     }

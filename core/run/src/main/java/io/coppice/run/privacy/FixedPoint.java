@@ -135,7 +135,7 @@ public record FixedPoint(double unit, int bytesPerValue) {
    * @param values a whole vector
    * @param seed of stochastic rounding
    */
-  ByteBuffer encode(RunDefinition run, float[] values, int from, int count, long seed) {
+  public ByteBuffer encode(RunDefinition run, float[] values, int from, int count, long seed) {
     long most = share(run);
     SplittableRandom random = new SplittableRandom(seed);
     long[] numbers = new long[count];

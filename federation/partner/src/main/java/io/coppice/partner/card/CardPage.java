@@ -187,6 +187,7 @@ final class CardPage {
                     ? ", by always predicting the most frequent class"
                     : ", by always predicting the mean")
             : "");
+    fact("Predicted total / true total", number(test.path("totalRatio")));
     fact("Mean confidence", number(test.path("meanConfidence")));
     fact("AUC", number(test.path("auc")));
     fact(

@@ -84,6 +84,7 @@ final class Results {
     json.put("samples", all.length).put("leftOut", data.size() - all.length);
     if (model.data().classes().isEmpty()) {
       mean(all, answers::error, json.putObject("meanAbsoluteError"));
+      answers.totalRatio().ifPresent(ratio -> json.put("totalRatio", ratio));
       Target target = data.target().orElseThrow();
       calibration(
           all,

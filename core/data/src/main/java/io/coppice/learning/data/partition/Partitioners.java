@@ -42,7 +42,7 @@ public final class Partitioners {
       return Partitioners::iid;
     }
     if (name.startsWith("by:")) {
-      return new GroupPartitioner(name.substring("by:".length()), Map.of());
+      return new GroupPartitioner(name.substring("by:".length()), Map.of(), 0);
     }
     if (name.startsWith("dirichlet:")) {
       return new DirichletPartitioner(alpha(name));
@@ -111,7 +111,7 @@ public final class Partitioners {
    *
    * @param joined the common name of values that count as one site
    */
-  private record GroupPartitioner(String column, Map<String, String> joined)
+  private record GroupPartitioner(String column, Map<String, String> joined, int least)
       implements Partitioner {
 
     @Override
@@ -130,7 +130,12 @@ public final class Partitioners {
         sites.add(both);
         sites.sort(bySize);
       }
-      return new GroupPartitioner(column, names);
+      return new GroupPartitioner(column, names, least);
+    }
+
+    @Override
+    public Partitioner withAtLeast(int samples) {
+      return new GroupPartitioner(column, joined, samples);
     }
 
     private String site(Dataset data, int sample) {
@@ -157,7 +162,14 @@ public final class Partitioners {
     @Override
     public int[][] split(Dataset data, int agents, long seed) {
       checkAgents(data, agents);
-      int[][] groups = sites(data).values().toArray(int[][]::new);
+      // If sites must share agents, the small ones do so first.
+      Partitioner joining =
+          least > 0 && agents < sites(data).size() ? joiningSites(data, least) : this;
+      int[][] groups =
+          (joining.sites(data).size() < agents ? this : joining)
+              .sites(data)
+              .values()
+              .toArray(int[][]::new);
       checkArgument(
           agents <= groups.length,
           "%s has %d different values to train on; that is too few for %d agents.",

@@ -1,0 +1,209 @@
+package io.coppice.benchmarks;
+
+import io.coppice.agent.SharedDevice;
+import io.coppice.common.Preconditions;
+import io.coppice.learning.aggregation.IntegerSum;
+import io.coppice.learning.model.Mask;
+import io.coppice.planner.LocalPartners;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.LogTensors;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.Values;
+import io.coppice.run.ledger.ModelRules;
+import io.coppice.run.ledger.ShardSum;
+import io.coppice.run.model.FoldDetail;
+import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.ModelFold;
+import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruningDecision;
+import io.coppice.run.privacy.FixedPoint;
+import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.schemas.AggregateShard;
+import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.Contribution;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.MaskOrigin;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.Unblinding;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
+
+/**
+ * A private run without broker, signatures and pads. Algorithm, rounding, fold and policy are the
+ * product's own, and every agent answers in every round. Used once, by one thread.
+ */
+final class SimulatedRun {
+
+  private static final ByteBuffer NO_DIGEST = ByteBuffer.allocate(0);
+
+  /**
+   * @param model after the last round
+   * @param uploadBytes of one agent's values in all rounds, without signatures and keys
+   */
+  record Result(RunDefinition run, RunModel model, long uploadBytes) {}
+
+  private final RunDefinition run;
+  private final RandomGenerator random;
+  private final ModelFold fold;
+  private FoldedRound folded;
+  private long uploadBytes;
+
+  /**
+   * @param random draws noise and rounding. Agents draw their batches in secret, as in a real run
+   * @throws IllegalArgumentException if the run is open, or its policy needs uploads
+   */
+  SimulatedRun(RunDefinition run, RandomGenerator random) {
+    Preconditions.checkArgument(
+        run.isPrivate()
+            && run.upload() == DecisionUpload.NOTHING
+            && run.definition().getModel() == null,
+        "Only private runs of built-in networks are simulated, with a policy that needs no uploads.");
+    this.run = run;
+    this.random = random;
+    this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
+  }
+
+  /** Runs to the end, on the data of each agent as they were read. */
+  Result train(List<AgentData> shares) throws InterruptedException {
+    Device device = new SharedDevice(1);
+    List<ClientWork> agents = new ArrayList<>();
+    try {
+      for (AgentData share : shares) {
+        String id = LocalPartners.agentId(agents.size(), shares.size());
+        agents.add(
+            run.algorithm().client(run, id, run.algorithm().prepare(run, share, _ -> {}), device));
+      }
+      trainWith(agents);
+      return new Result(run, fold.model(), uploadBytes);
+    } finally {
+      agents.forEach(ClientWork::close);
+    }
+  }
+
+  private void trainWith(List<ClientWork> agents) throws InterruptedException {
+    MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    Decider decider = policy.begin(run);
+    float[] initial = run.initialParameters();
+    fold.onMask(mask(0, policy.initialMask(run, initial)).build());
+    fold.restore(0, 0, initial);
+    for (int round = 0; round <= run.lastRound(); round++) {
+      List<Values> updates = new ArrayList<>();
+      for (ClientWork agent : agents) {
+        // Only the work of open runs asks its turn for anything.
+        updates.add(agent.compute(fold.model(), null).orElseThrow().values());
+      }
+      aggregate(round, updates);
+      if (run.newMaskAfter(round)) {
+        PruningDecision decision = decider.decide(folded.outcome(run, run.cost()));
+        fold.onMask(
+            mask(round + 1, decision.mask())
+                .setDecision(decision.changesSince(fold.mask()))
+                .setFigures(decision.toLog())
+                .build());
+      }
+    }
+  }
+
+  private void aggregate(int round, List<Values> updates) {
+    RoundClosed closed = closed(round);
+    fold.onClosed(closed);
+    int values = updates.getFirst().size();
+    int shards = run.shards().count(values);
+    for (int shard = 0; shard < shards; shard++) {
+      int count = run.shards().length(values, shard);
+      IntegerSum sum = sum(round, updates, run.shards().from(shard), count);
+      ShardSum total =
+          run.hasExactSums()
+              ? new ShardSum.Exact(sum)
+              : new ShardSum.OfNumbers(ShardKind.DELTA, sum);
+      uploadBytes += (long) count * sum.bytesPerValue();
+      fold.onAggregate(
+          AggregateShard.newBuilder()
+              .setRunId(run.id())
+              .setRound(round)
+              .setMaskVersion(closed.getMaskVersion())
+              .setKind(ShardKind.DELTA)
+              .setShard(shard)
+              .setShards(shards)
+              .setEncoding(closed.getEncoding())
+              .setValueCount(count)
+              .setValues(total.result(closed))
+              .setTotalWeight(updates.size())
+              .setContributions(
+                  ModelRules.summands(closed).stream()
+                      .map(one -> new Contribution(one.getAgentId(), 0L))
+                      .toList())
+              .setDigest(NO_DIGEST)
+              .build());
+    }
+  }
+
+  /**
+   * What remains of a shard when the pads have cancelled: rounded updates, and each keeper's noise.
+   */
+  private IntegerSum sum(int round, List<Values> updates, int from, int count) {
+    FixedPoint numbers = FixedPoint.of(run, round, ShardKind.DELTA);
+    IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
+    for (Values update : updates) {
+      sum.add(
+          switch (update) {
+            case Values.Sum exact -> exact.encode(from, count);
+            case Values.Mean mean ->
+                numbers.encode(run, mean.floats(), from, count, random.nextLong());
+          });
+    }
+    if (run.hasDifferentialPrivacy()) {
+      double deviation = GaussianAccountant.deviation(run, round) * Math.sqrt(run.keepers().size());
+      sum.add(
+          LongStream.generate(() -> Math.round(random.nextGaussian(0, deviation)))
+              .limit(count)
+              .toArray());
+    }
+    return sum;
+  }
+
+  private RoundClosed closed(int round) {
+    return RoundClosed.newBuilder()
+        .setRound(round)
+        .setMaskVersion(fold.maskVersion())
+        .setImportance(false)
+        .setReason(CloseReason.ALL_REPORTED)
+        .setContributors(
+            run.definition().getTrustedKeys().stream()
+                .map(key -> new Contributor(key.getAgentId(), 1L, NO_DIGEST))
+                .toList())
+        .setUnblindings(
+            run.keepers().stream().map(keeper -> new Unblinding(keeper, NO_DIGEST)).toList())
+        .setDeltaShards(run.shape(round, fold.model().published()).deltaShards())
+        .setImportanceShards(0)
+        .setEncoding(run.aggregateEncoding(ShardKind.DELTA))
+        .setUnit(FixedPoint.of(run, round, ShardKind.DELTA).unit())
+        .setClosedAt(Instant.EPOCH)
+        .setPreviousDigest(NO_DIGEST)
+        .setDigest(NO_DIGEST)
+        .build();
+  }
+
+  private MaskPublished.Builder mask(int round, Mask mask) {
+    return MaskPublished.newBuilder()
+        .setRunId(run.id())
+        .setVersion(run.maskVersionIn(round))
+        .setEffectiveRound(round)
+        .setOrigin(round == 0 ? MaskOrigin.INITIAL : MaskOrigin.RECONFIGURATION)
+        .setLayers(LogTensors.toLog(mask))
+        .setActiveParameters(mask.activeParameters())
+        .setDensity(mask.density())
+        .setDigest(NO_DIGEST);
+  }
+}

@@ -1,0 +1,186 @@
+package io.coppice.benchmarks;
+
+import io.coppice.common.Figures;
+import io.coppice.experiments.federation.Federation;
+import io.coppice.experiments.federation.LocalData;
+import io.coppice.learning.data.partition.Partitioners;
+import io.coppice.learning.data.source.Datasets;
+import io.coppice.learning.data.source.Split;
+import io.coppice.planner.RunDraft;
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
+import io.coppice.run.RefusedException;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.RunModel;
+import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.algorithm.statistics.Histograms;
+import io.coppice.run.settings.DefinitionValidator;
+import io.coppice.run.settings.DisclosureLimits;
+import io.coppice.run.user.UserError;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Trains many tables with the planner's defaults, so that no default is chosen for a few easy ones.
+ */
+@Command(
+    name = "tests/benchmarks/run tables",
+    showDefaultValues = true,
+    description =
+        "Simulates private runs with one agent and one keeper per site, and prints a Markdown table.")
+public final class TableBenchmark implements Callable<Integer> {
+
+  private static final String BY_SITE = "by:site";
+
+  @Parameters(
+      paramLabel = "DIRECTORY",
+      description = "Has a folder for each table, with a column 'site' (docs/results.md).")
+  private Path directory;
+
+  @Option(names = "--tables", split = ",", description = "Names of folders; by default all.")
+  private List<String> tables;
+
+  @Option(names = "--seeds", split = ",", defaultValue = "1,2", description = "One run for each.")
+  private List<Integer> seeds;
+
+  @Option(
+      names = "--epsilon",
+      split = ",",
+      defaultValue = "none,3.5",
+      description = "One row for each.")
+  private List<String> epsilons;
+
+  @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Changes a setting of all runs.")
+  private List<String> settings = new ArrayList<>();
+
+  public static void main(String[] arguments) {
+    System.exit(new CommandLine(new TableBenchmark()).execute(arguments));
+  }
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    if (!Files.isDirectory(directory) || folders().isEmpty()) {
+      System.err.println(directory + " must be a directory with a folder for each table.");
+      return 2;
+    }
+
+    System.out.println(
+        "| table | epsilon | metric | mean | by seed | predicted / true total | rounds | width | upload, MB | file, kB | seconds |");
+    System.out.println("|---".repeat(11) + "|");
+    int exitCode = 0;
+    for (Path table : folders()) {
+      try {
+        Collection<int[]> sites =
+            Partitioners.parse(BY_SITE).sites(Datasets.open(table, Split.TRAIN)).values();
+        for (String epsilon : epsilons) {
+          printRow(table, partners(sites, epsilon), epsilon);
+        }
+      } catch (UserError | RefusedException | IllegalArgumentException e) {
+        System.err.println(table + ": " + e.getMessage());
+        exitCode = 1;
+      }
+    }
+    return exitCode;
+  }
+
+  private List<Path> folders() throws IOException {
+    try (Stream<Path> all = Files.list(directory)) {
+      return tables == null
+          ? all.filter(Files::isDirectory).sorted().toList()
+          : tables.stream().map(directory::resolve).toList();
+    }
+  }
+
+  /** A site that is too small for a run without noise shares an agent with another one. */
+  private static int partners(Collection<int[]> sites, String epsilon) {
+    long large =
+        sites.stream()
+            .filter(rows -> !epsilon.equals("none") || rows.length >= DisclosureLimits.MIN_SAMPLES)
+            .count();
+    return (int) Math.min(large, DefinitionValidator.MAX_KEEPERS);
+  }
+
+  private void printRow(Path table, int partners, String epsilon) throws InterruptedException {
+    long start = System.nanoTime();
+    List<TableScore> scores = new ArrayList<>();
+    for (int seed : seeds) {
+      RunDraft given = given(partners, epsilon, seed);
+      settings.forEach(given::set);
+      scores.add(measure(table, given, seed));
+    }
+    System.out.printf(
+        Locale.ROOT,
+        "| %s | %s | %s | %.3f | %s | %s | %s | %s | %.2f | %.0f | %.0f |%n",
+        table.getFileName(),
+        epsilon,
+        scores.getFirst().metric(),
+        mean(scores, TableScore::score),
+        each(scores, TableScore::score, 3),
+        each(scores, TableScore::totalRatio, 2),
+        each(scores, TableScore::rounds, 0),
+        each(scores, TableScore::width, 0),
+        mean(scores, TableScore::uploadBytes) / 1e6,
+        mean(scores, TableScore::fileBytes) / 1e3,
+        ClientUpdate.secondsSince(start));
+  }
+
+  /** The settings of a demo in which each agent is a partner with a keeper. */
+  static RunDraft given(int partners, String epsilon, int seed) {
+    return new RunDraft()
+        .set("privacy=true")
+        .set("privacy.epsilon=" + epsilon)
+        .set("seed=" + seed)
+        .set("agents.expected=" + partners)
+        .set("privacy.quorum=" + partners);
+  }
+
+  static LocalData.Options bySite(Path table) {
+    return new LocalData.Options(table, 1, Optional.of(BY_SITE), Optional.empty());
+  }
+
+  /** Plans and trains as the demo does, with statistics first. */
+  static TableScore measure(Path table, RunDraft given, int seed) throws InterruptedException {
+    SplittableRandom random = new SplittableRandom(seed);
+    LocalData data = new LocalData(bySite(table), given);
+    List<AgentData> shares = data.share(define(data.suit(given)).definition());
+    if (data.needsHistograms()) {
+      RunDefinition counting = define(data.statistics(given).orElseThrow());
+      RunModel counts = new SimulatedRun(counting, random).train(shares).model();
+      data.take(Histograms.read(counting, SumAlgorithm.totals(counting, counts)), given);
+    }
+    return TableScore.of(
+        new SimulatedRun(define(data.suit(given)), random).train(shares), data.test());
+  }
+
+  private static RunDefinition define(RunDraft draft) {
+    return RunDefinition.of(Federation.withPartners(draft, Optional.empty()).complete().build(), 0);
+  }
+
+  private static double mean(List<TableScore> scores, ToDoubleFunction<TableScore> figure) {
+    return scores.stream().mapToDouble(figure).average().orElseThrow();
+  }
+
+  private static String each(
+      List<TableScore> scores, ToDoubleFunction<TableScore> figure, int decimals) {
+    return scores.stream()
+        .mapToDouble(figure)
+        .filter(value -> !Double.isNaN(value))
+        .mapToObj(value -> Figures.decimals(value, decimals))
+        .collect(Collectors.joining(", "));
+  }
+}
