@@ -112,7 +112,7 @@ public final class AgentProgram extends Program {
     identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home, Optional.of(spent)));
     Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number));
     if (home.isPresent()) {
-      own = new LocalDataSource(home.get(), data.path(), reader, LOG::warn);
+      own = new LocalDataSource(home.get(), data.path(), reader, note -> LOG.warn("{}", note));
     } else {
       AgentData unchanging = reader.get();
       own = _ -> unchanging;

@@ -3,6 +3,7 @@ package io.coppice.console;
 import io.coppice.agent.AgentProgram;
 import io.coppice.aggregator.AggregatorProgram;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.NearMiss;
 import io.coppice.console.access.AclsCommand;
 import io.coppice.console.access.KeysCommand;
@@ -96,8 +97,10 @@ public final class Coppice implements Callable<Integer> {
             .invoke(null, "jdk.incubator.vector");
       } catch (ReflectiveOperationException e) {
         System.err.println(
-            "Warning: Models run several times slower, because Java's Vector API is not loaded."
-                + " Set COPPICE_JAVA_OPTS=--add-modules=jdk.incubator.vector.");
+            Diagnostic.warning(
+                "no-vector-api",
+                "Models run several times slower, because Java's Vector API is not loaded."
+                    + " Set COPPICE_JAVA_OPTS=--add-modules=jdk.incubator.vector."));
       }
     }
   }

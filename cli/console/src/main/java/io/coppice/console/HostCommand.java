@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.console.common.Subcommand;
@@ -67,9 +68,12 @@ final class HostCommand extends Subcommand {
       while (!stop.await(Duration.ofSeconds(1))) {
         host.services().checkAggregator();
         for (Host.Rollback rollback : host.newRollbacks()) {
-          out.printf(
-              "Warning: The log was rolled back: it lacks what %s has seen of %s. docs/years.md says what to do after a restore.%n",
-              rollback.partner(), Figures.list(rollback.runs(), 10));
+          out.println(
+              Diagnostic.warning(
+                  "log-rolled-back",
+                  "The log was rolled back: it lacks what %s has seen of %s. docs/years.md says what to do after a restore.",
+                  rollback.partner(),
+                  Figures.list(rollback.runs(), 10)));
         }
       }
     }

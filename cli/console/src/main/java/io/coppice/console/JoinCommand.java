@@ -132,10 +132,8 @@ final class JoinCommand extends Subcommand {
   }
 
   private void print(PartnerEvent event) {
-    if (event instanceof PartnerEvent.Problem(String text)) {
-      out.println("Warning: " + text);
-    } else if (verbose || event.isImportant()) {
-      out.println(event.text());
+    if (verbose || event.isImportant()) {
+      out.println(event.diagnostic());
     }
   }
 

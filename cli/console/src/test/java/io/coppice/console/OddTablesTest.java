@@ -3,6 +3,7 @@ package io.coppice.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.DataSpec;
@@ -124,6 +125,7 @@ class OddTablesTest {
     LocalData data = demo("by:hospital", draft);
     assertThat(data.share(define(data, draft))).hasSize(sites);
     assertThat(data.notes(define(data, draft.set("agents.expected=3"))))
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: " + sites + " sites share 3 agents"));
   }
 

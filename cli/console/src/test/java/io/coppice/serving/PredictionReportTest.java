@@ -3,6 +3,7 @@ package io.coppice.serving;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Target;
@@ -80,6 +81,7 @@ class PredictionReportTest {
             "5,9,ill,0.5000,0.5000,crp is not a number; oxygen has an unknown category",
             "6,,,,,empty or unreadable");
     assertThat(prediction.notes(OptionalDouble.empty()))
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Answered: 3 of 6, 2 of them with a warning."))
         .noneMatch(note -> note.contains("mean"));
   }
@@ -114,8 +116,11 @@ class PredictionReportTest {
   @Test
   void driftAndWrongProbabilitiesAreTold() throws IOException {
     PredictionReport usual = of("crp,oxygen\n" + "8,mask\n12,None\n".repeat(250));
-    assertThat(usual.notes(OptionalDouble.of(0.7))).noneMatch(note -> note.contains("Warning"));
+    assertThat(usual.notes(OptionalDouble.of(0.7)))
+        .map(Diagnostic::toString)
+        .noneMatch(note -> note.contains("Warning"));
     assertThat(usual.notes(OptionalDouble.of(0.67)).getLast())
+        .asString()
         .contains("0.73", "0.67", "overconfident");
     assertThat(
             of("crp,oxygen,label\n" + "12,mask,ill\n".repeat(99))
@@ -156,6 +161,7 @@ class PredictionReportTest {
     TrainedModel model = model(DataSpec.numbered(2), 3, 4, 4);
 
     assertThat(of(model, file).notes(OptionalDouble.empty()))
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.contains("1 image: 75 % is cut off"));
     PredictionReport report = of(model, file, "gate=0,0,4,4", "yard=8,0,16,4", "far=14,0,18,4");
     assertThat(lines(report, false))

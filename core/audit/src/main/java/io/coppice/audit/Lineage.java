@@ -2,6 +2,7 @@ package io.coppice.audit;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.ledger.Admission;
@@ -28,7 +29,7 @@ public final class Lineage {
    * @param growingSums as in {@link Verification}
    * @param sum the aggregate of the model's round, if the algorithm solves a head
    */
-  public record Replay(RunModel model, Optional<String> growingSums, Optional<long[]> sum) {}
+  public record Replay(RunModel model, Optional<Diagnostic> growingSums, Optional<long[]> sum) {}
 
   /** Which updates a replay of a private run downloads and sums again. */
   public enum Updates {

@@ -1,7 +1,6 @@
 package io.coppice.audit;
 
-import static io.coppice.common.Preconditions.unless;
-
+import io.coppice.common.Diagnostic;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
@@ -43,10 +42,13 @@ final class NoiseCheck {
   }
 
   /** Honest keepers get this warning in at most one of 60 million runs (Hoeffding's bound). */
-  Optional<String> warning() {
-    return unless(
-        quiet <= values / 2.0 + 3 * Math.sqrt((double) values),
-        "Warning: the sums have less noise than all keepers must add. At least one has added"
-            + " too little; records are protected only if another one has not.");
+  Optional<Diagnostic> warning() {
+    return quiet <= values / 2.0 + 3 * Math.sqrt((double) values)
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "missing-noise",
+                "the sums have less noise than all keepers must add. At least one has added"
+                    + " too little; records are protected only if another one has not."));
   }
 }

@@ -1,6 +1,7 @@
 package io.coppice.audit;
 
 import io.coppice.audit.AggregateVerifier.Aggregates;
+import io.coppice.common.Diagnostic;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.RunModel;
 import io.coppice.run.UpdateShape;
@@ -110,7 +111,7 @@ public final class RunVerifier {
   public Verification verify() throws InterruptedException {
     Optional<Violation> violation = Optional.empty();
     Optional<String> link = Optional.empty();
-    Optional<String> growingSums = Optional.empty();
+    Optional<Diagnostic> growingSums = Optional.empty();
     Optional<Checkpoints.Checkpoint> start = Optional.empty();
     try {
       if (options.fromCheckpoint().isPresent()) {
@@ -253,7 +254,7 @@ public final class RunVerifier {
       return Optional.ofNullable(folded).map(FoldedRound::sum);
     }
 
-    Optional<String> growingSums() {
+    Optional<Diagnostic> growingSums() {
       return fold.growingSums();
     }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Diagnostic;
 import io.coppice.schemas.RunStopped;
 import java.util.Optional;
 
@@ -51,8 +52,8 @@ public record Verification(
     SignedPast signedPast,
     @JsonIgnore Optional<String> link,
     @JsonIgnore Optional<String> outages,
-    @JsonIgnore Optional<String> missingNoise,
-    @JsonIgnore Optional<String> growingSums,
+    @JsonIgnore Optional<Diagnostic> missingNoise,
+    @JsonIgnore Optional<Diagnostic> growingSums,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
     @JsonIgnore Optional<Violation> violation) {
@@ -75,8 +76,8 @@ public record Verification(
                 .put("reason", end.getReason()));
     link.ifPresent(checked -> json.put("link", checked));
     outages.ifPresent(text -> json.put("outages", text));
-    missingNoise.ifPresent(warning -> json.put("missingNoise", warning));
-    growingSums.ifPresent(warning -> json.put("growingSums", warning));
+    missingNoise.ifPresent(warning -> json.put("missingNoise", warning.text()));
+    growingSums.ifPresent(warning -> json.put("growingSums", warning.text()));
     pending.ifPresent(missing -> json.put("pending", missing));
     violation.ifPresent(
         fault -> {

@@ -2,6 +2,7 @@ package io.coppice.common;
 
 import java.util.Collection;
 import java.util.Locale;
+import java.util.StringJoiner;
 import java.util.stream.Collectors;
 
 /** Formats numbers for people. */
@@ -71,5 +72,19 @@ public final class Figures {
         elements.stream().limit(most).map(String::valueOf).collect(Collectors.joining(", "));
     int more = elements.size() - most;
     return more > 0 ? first + " and " + count(more) + " more" : first;
+  }
+
+  /** As many items as fit into {@code width} characters, and the number of the others. */
+  public static String brief(Collection<String> items, int width) {
+    StringJoiner shown = new StringJoiner(", ");
+    int rest = items.size();
+    for (String item : items) {
+      if (shown.length() > 0 && shown.length() + item.length() > width) {
+        return Preconditions.format("%s and %,d more", shown, rest);
+      }
+      shown.add(item);
+      rest--;
+    }
+    return shown.toString();
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.consent;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
@@ -41,12 +42,12 @@ public final class ConsentPolicy {
   private static final Logger LOG = LoggerFactory.getLogger(ConsentPolicy.class);
 
   private final ConsentStore store;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
 
   /** By the digest of a definition, because a rolled back log may reuse an id. */
   private final Map<String, RunFacts.Start> starts = new HashMap<>();
 
-  private ConsentPolicy(ConsentStore store, Consumer<String> say) {
+  private ConsentPolicy(ConsentStore store, Consumer<Diagnostic> say) {
     this.store = store;
     this.say = say;
   }
@@ -61,7 +62,7 @@ public final class ConsentPolicy {
    *
    * @param say is told what was agreed to without a question
    */
-  public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Consumer<String> say) {
+  public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Consumer<Diagnostic> say) {
     this(
         new ConsentStore(
             () -> home.terms(allowsOpenRuns),
@@ -169,7 +170,7 @@ public final class ConsentPolicy {
         schema
             .get()
             .differences(run.dataSpec(), true)
-            .forEach(line -> say.accept("Run " + run.id() + ": " + line));
+            .forEach(line -> say.accept(Diagnostic.info("Run " + run.id() + ": " + line)));
       }
     }
     return decision;
@@ -192,13 +193,15 @@ public final class ConsentPolicy {
         data.grouping().identifier().map(column -> admit(run, column, present)).orElse(Set.of());
     if (admitted.size() < present.size()) {
       say.accept(
-          "Run %s uses %,d of your %,d people, because the others have spent their privacy budget. The operator is not told."
-              .formatted(run.id(), admitted.size(), present.size()));
+          Diagnostic.info(
+              "Run %s uses %,d of your %,d people, because the others have spent their privacy budget. The operator is not told.",
+              run.id(), admitted.size(), present.size()));
     }
     if (named.length < data.size()) {
       say.accept(
-          "Run %s leaves out %s without an identifier, because their privacy budget cannot be tracked."
-              .formatted(run.id(), Figures.count(data.size() - named.length, "sample")));
+          Diagnostic.info(
+              "Run %s leaves out %s without an identifier, because their privacy budget cannot be tracked.",
+              run.id(), Figures.count(data.size() - named.length, "sample")));
     }
     return data.withholding(i -> !data.isNamed(i) || !admitted.contains(data.person(i)));
   }
@@ -208,8 +211,10 @@ public final class ConsentPolicy {
         people -> {
           if (people.areAllNew(present)) {
             say.accept(
-                "Warning: no %s in your data was in an earlier run. If the same people have new identifiers, their privacy budgets wrongly start from zero. In that case, stop and remove 'identifier' from data.yaml."
-                    .formatted(identifier));
+                Diagnostic.warning(
+                    "new-identifiers",
+                    "no %s in your data was in an earlier run. If the same people have new identifiers, their privacy budgets wrongly start from zero. In that case, stop and remove 'identifier' from data.yaml.",
+                    identifier));
           }
           return people.admit(run, present, store.budget(), state().terms().limit().orElseThrow());
         };

@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
@@ -48,10 +49,10 @@ public final class LocalDataSource implements PartnerData {
   private final Path path;
   private final Duration interval;
   private final Supplier<AgentData> reader;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
 
   /** The notes of runs on the newest data. Later runs do not repeat them. */
-  private final Set<String> told = new HashSet<>();
+  private final Set<Diagnostic> told = new HashSet<>();
 
   private AgentData newest;
   private ExpectedSchema schema;
@@ -72,7 +73,7 @@ public final class LocalDataSource implements PartnerData {
    *
    * @throws DataFormatException if the data have mistakes, or too few samples
    */
-  public LocalDataSource(PartnerHome home, Path path, Consumer<String> say) {
+  public LocalDataSource(PartnerHome home, Path path, Consumer<Diagnostic> say) {
     this(home, path, () -> AgentData.of(read(home, path, say)), say);
   }
 
@@ -80,7 +81,7 @@ public final class LocalDataSource implements PartnerData {
    * @param reader reads the files at the path, now and after each change
    */
   public LocalDataSource(
-      PartnerHome home, Path path, Supplier<AgentData> reader, Consumer<String> say) {
+      PartnerHome home, Path path, Supplier<AgentData> reader, Consumer<Diagnostic> say) {
     this.reader = reader;
     this.say = say;
     this.home = home;
@@ -118,7 +119,7 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  private static Dataset read(PartnerHome home, Path path, Consumer<String> say) {
+  private static Dataset read(PartnerHome home, Path path, Consumer<Diagnostic> say) {
     Dataset data = Datasets.open(path, Split.TRAIN);
     Dataset usable = usable(data);
     // Runs with differential privacy need no minimum, and must not be able to tell 49 people from
@@ -132,12 +133,13 @@ public final class LocalDataSource implements PartnerData {
     Dataset chosen = new DifferencingGuard(home, data).choose(usable);
     String columns =
         data.features().isEmpty() ? "" : " with " + Figures.count(data.channels(), "column");
-    say.accept(path + ": " + Figures.count(data.size(), "sample") + columns);
-    Stream<String> leaks = LabelLeaks.in(data, data.features()).stream();
+    say.accept(Diagnostic.info(path + ": " + Figures.count(data.size(), "sample") + columns));
+    Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
     if (ConsentStore.preprocessing(home).isFirstOpen()) { // so the schema stands for a yes
-      PreprocessingText.shown(new ExpectedSchema(data)).forEach(say);
+      PreprocessingText.shown(new ExpectedSchema(data))
+          .forEach(line -> say.accept(Diagnostic.info(line)));
     }
     return data;
   }
@@ -146,16 +148,17 @@ public final class LocalDataSource implements PartnerData {
     return data.hasClasses() ? data.labelled() : data;
   }
 
-  private static void tellWaiting(String run, Dataset chosen, Dataset all, Consumer<String> say) {
+  private static void tellWaiting(
+      String run, Dataset chosen, Dataset all, Consumer<Diagnostic> say) {
     if (chosen.size() < all.size()) {
       say.accept(
-          "%s uses %d of your %d samples. The rest are held back until at least %d people change at once%s, because comparing sums could otherwise reveal one of them."
-              .formatted(
-                  run,
-                  chosen.size(),
-                  all.size(),
-                  MIN,
-                  all.height() > 1 ? " (five per class, if only the last layer is trained)" : ""));
+          Diagnostic.info(
+              "%s uses %d of your %d samples. The rest are held back until at least %d people change at once%s, because comparing sums could otherwise reveal one of them.",
+              run,
+              chosen.size(),
+              all.size(),
+              MIN,
+              all.height() > 1 ? " (five per class, if only the last layer is trained)" : ""));
     }
   }
 
@@ -183,8 +186,9 @@ public final class LocalDataSource implements PartnerData {
       }
       if (now != stampInUse) {
         say.accept(
-            "Run %s starts with your earlier data: %s %s."
-                .formatted(runId, path, stamp() == now ? "cannot be used" : "is still changing"));
+            Diagnostic.info(
+                "Run %s starts with your earlier data: %s %s.",
+                runId, path, stamp() == now ? "cannot be used" : "is still changing"));
       }
       return false;
     }
@@ -200,7 +204,7 @@ public final class LocalDataSource implements PartnerData {
         return true;
       }
     } catch (DataFormatException | UserError e) {
-      say.accept("Your earlier data stay in use: " + e.getMessage());
+      say.accept(Diagnostic.info("Your earlier data stay in use: " + e.getMessage()));
     }
     return false;
   }
@@ -220,7 +224,7 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /** The partner's test data, which no run trains on; empty if it has none. */
-  public Optional<Dataset> test(RunDefinition run, Consumer<String> say) {
+  public Optional<Dataset> test(RunDefinition run, Consumer<Diagnostic> say) {
     try {
       Optional<String> label = run.dataSpec().label();
       Datasets.Parts parts =
@@ -233,7 +237,8 @@ public final class LocalDataSource implements PartnerData {
       run.preprocess(parts.test());
       return Optional.of(parts.test());
     } catch (DataFormatException e) {
-      say.accept("Run " + run.id() + " is compared without test data: " + e.getMessage());
+      say.accept(
+          Diagnostic.info("Run " + run.id() + " is compared without test data: " + e.getMessage()));
       return Optional.empty();
     }
   }
@@ -291,14 +296,14 @@ public final class LocalDataSource implements PartnerData {
     if (fault.isEmpty()) {
       earlier = null;
     } else if (fault(run, earlier.train()).isEmpty()) {
-      say.accept("Run " + run.id() + " uses your earlier data: " + fault.get());
+      say.accept(Diagnostic.info("Run " + run.id() + " uses your earlier data: " + fault.get()));
       return earlier;
     }
     return newest;
   }
 
   private synchronized Dataset describe(RunDefinition run, Dataset data, Dataset fitted) {
-    tell(run, fitted.aboutRecords());
+    tell(run, Diagnostic.info(fitted.aboutRecords()));
     news(data, fitted).forEach(note -> tell(run, note));
     return fitted;
   }
@@ -358,14 +363,14 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /** The notes on data in a run that the owner has not read yet. */
-  private static Stream<String> news(Dataset read, Dataset used) {
+  private static Stream<Diagnostic> news(Dataset read, Dataset used) {
     return used.notes().stream()
         .filter(note -> !read.notes().contains(note) && !SchemaSkew.isSummary(note));
   }
 
-  private void tell(RunDefinition run, String note) {
+  private void tell(RunDefinition run, Diagnostic note) {
     if (told.add(note)) {
-      say.accept(Notes.about("Run " + run.id(), note));
+      say.accept(note.about("Run " + run.id()));
     }
   }
 }

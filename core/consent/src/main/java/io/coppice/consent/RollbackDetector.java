@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.log.LogReader;
@@ -60,7 +61,7 @@ public final class RollbackDetector implements AutoCloseable {
   private final Optional<RelayTransport> relay;
   private final RecordSource source;
   private final PeriodicTasks chores;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
 
   /** By run. Before the first round, the digest of the definition takes the seal's place. */
   private final Map<String, String> seals = new TreeMap<>();
@@ -86,14 +87,14 @@ public final class RollbackDetector implements AutoCloseable {
    * @param startOver runs once the log is compared with the file: at first, and after each rollback
    */
   public RollbackDetector(
-      ConsentPolicy consent, EventLog log, Consumer<String> say, Runnable startOver) {
+      ConsentPolicy consent, EventLog log, Consumer<Diagnostic> say, Runnable startOver) {
     this.consent = consent;
     this.home = consent.home().orElseThrow();
     this.log = log;
     this.say = say;
     relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
     source = Transport.of(log.cluster()).source();
-    chores = new PeriodicTasks(say);
+    chores = new PeriodicTasks(failure -> say.accept(Diagnostic.info(failure)));
     chores.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
         one -> chores.every(Duration.ofSeconds(1), () -> one.awaitNews(chores::isClosed)));
@@ -107,7 +108,8 @@ public final class RollbackDetector implements AutoCloseable {
       service.start();
       return service;
     }
-    RollbackDetector detector = new RollbackDetector(consent, log, LOG::warn, service::startOver);
+    RollbackDetector detector =
+        new RollbackDetector(consent, log, note -> LOG.warn("{}", note), service::startOver);
     return new Service() {
       @Override
       public Health health() {
@@ -137,7 +139,8 @@ public final class RollbackDetector implements AutoCloseable {
     boolean hasNews = !now.equals(lookedAt);
     if (hasNews && wasRolledBack() && reader != null) {
       say.accept(
-          "The operator's log was rolled back, as after a restored backup. Reading it again.");
+          Diagnostic.info(
+              "The operator's log was rolled back, as after a restored backup. Reading it again."));
       reader.close();
       reader = null;
     }
@@ -245,9 +248,11 @@ public final class RollbackDetector implements AutoCloseable {
     List<String> news = lost.stream().filter(Predicate.not(lostRuns(home)::contains)).toList();
     if (!news.isEmpty()) {
       say.accept(
-          ("Warning: The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
-                  + " stay out of runs with these names, and continue with all others.")
-              .formatted(Figures.list(news, 10)));
+          Diagnostic.warning(
+              "log-rolled-back",
+              "The log was rolled back: it lacks what you have seen of %s. Ask the operator why. You"
+                  + " stay out of runs with these names, and continue with all others.",
+              Figures.list(news, 10)));
     }
   }
 

@@ -77,7 +77,7 @@ final class Clinic {
   }
 
   ConsentPolicy consent() {
-    return new ConsentPolicy(home, false, said::add);
+    return new ConsentPolicy(home, false, note -> said.add(note.toString()));
   }
 
   LocalDataSource data() {

@@ -151,10 +151,10 @@ class DifferencingGuardTest {
     List<String> said = new ArrayList<>();
     Path file = directory.resolve("data.csv");
     table("a,b,class", IntStream.range(0, 49), DifferencingGuardTest::row);
-    assertThatThrownBy(() -> new LocalDataSource(home(), file, said::add))
+    assertThatThrownBy(() -> new LocalDataSource(home(), file, note -> said.add(note.toString())))
         .hasMessageContaining("at least 50");
     table("a,b,class", IntStream.range(0, 60), DifferencingGuardTest::row);
-    LocalDataSource data = new LocalDataSource(home(), file, said::add);
+    LocalDataSource data = new LocalDataSource(home(), file, note -> said.add(note.toString()));
     Files.writeString(file, "a,b,cl");
     assertThat(List.of(data.refresh(), data.refresh())).containsOnly(false);
     assertThat(said.getLast()).startsWith("Your earlier data stay in use");
@@ -205,7 +205,7 @@ class DifferencingGuardTest {
     List<String> said = new ArrayList<>();
     Path file = directory.resolve("data.csv");
     table("a,b,class", IntStream.range(0, 60), DifferencingGuardTest::row);
-    LocalDataSource data = new LocalDataSource(home(), file, said::add);
+    LocalDataSource data = new LocalDataSource(home(), file, note -> said.add(note.toString()));
 
     table("a,b,class", IntStream.range(0, 70), DifferencingGuardTest::row);
     assertThat(data.refreshFor("may")).isTrue();

@@ -99,7 +99,8 @@ class PreprocessingConsentTest {
     ConsentPolicy consent = new ConsentPolicy(home(name));
 
     consent.remember(PartnerSets.Word.YES, PARTNERS);
-    return new Site(consent, new LocalDataSource(home(name), file, said::add));
+    return new Site(
+        consent, new LocalDataSource(home(name), file, note -> said.add(note.toString())));
   }
 
   @Test
@@ -108,12 +109,13 @@ class PreprocessingConsentTest {
     Files.createDirectories(home("a").directory());
     home("a").rememberLimit("8");
     Path file = Files.writeString(directory.resolve("a.csv"), "dose,ward,label\n" + rows);
-    var _ = new LocalDataSource(home("a"), file, said::add);
+    var _ = new LocalDataSource(home("a"), file, note -> said.add(note.toString()));
     assertThat(said).anyMatch(line -> line.matches("Warning: .*leakage.*dose.*"));
 
     said.clear();
     Files.writeString(file, "dose,ward,outcome\n" + rows);
-    LocalDataSource unlabelled = new LocalDataSource(home("a"), file, said::add);
+    LocalDataSource unlabelled =
+        new LocalDataSource(home("a"), file, note -> said.add(note.toString()));
     assertThat(said).noneMatch(line -> line.contains("leakage"));
     var _ =
         unlabelled.samplesFor(

@@ -4,6 +4,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.planner.PruningDefaults.COST;
 import static io.coppice.planner.PruningDefaults.POLICY;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.nn.Architecture;
@@ -254,7 +255,7 @@ public final class Continuation {
    * @param next the first round that the run has not closed
    * @param notes is told if pruning cannot continue
    */
-  public static RunDraft rest(RunDefinition run, int next, Consumer<String> notes) {
+  public static RunDraft rest(RunDefinition run, int next, Consumer<Diagnostic> notes) {
     TrainingRun definition = run.definition();
     int rounds = definition.getRounds() - next;
     RunDraft draft =
@@ -267,7 +268,9 @@ public final class Continuation {
       return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
     }
     if (rounds < UnitPruning.MIN_ROUNDS) {
-      notes.accept("The model keeps its present size, because too few rounds are left to prune.");
+      notes.accept(
+          Diagnostic.info(
+              "The model keeps its present size, because too few rounds are left to prune."));
       return draft.set(POLICY + "=" + RunDefinition.NO_PRUNING);
     }
     draft.set(POLICY + "=" + definition.getPruning().getPolicy());

@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Moments;
@@ -174,7 +175,7 @@ public final class DataDefaults {
    * @param notes is told if one table has to stand for all
    */
   public static Optional<StatisticsQuery> statistics(
-      RunDraft draft, Dataset data, DataSpec proposed, Consumer<String> notes) {
+      RunDraft draft, Dataset data, DataSpec proposed, Consumer<Diagnostic> notes) {
     if (!needsColumns(draft, proposed) || draft.hasDifferentialPrivacy()) {
       return Optional.empty();
     }
@@ -183,8 +184,11 @@ public final class DataDefaults {
             data, draft.data("target").target().map(proposed::predicting).orElse(proposed));
     if (query.spec().columns().size() > StatisticsQuery.MAX_COLUMNS) {
       notes.accept(
-          "Warning: Statistics take at most %,d columns. %s"
-              .formatted(StatisticsQuery.MAX_COLUMNS, WITHOUT_STATISTICS));
+          Diagnostic.warning(
+              "too-many-columns",
+              "Statistics take at most %,d columns. %s",
+              StatisticsQuery.MAX_COLUMNS,
+              WITHOUT_STATISTICS));
     } else {
       return Optional.of(query);
     }

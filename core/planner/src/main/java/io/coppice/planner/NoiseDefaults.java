@@ -6,6 +6,7 @@ import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Notation;
@@ -91,7 +92,7 @@ public final class NoiseDefaults {
    * @param notes is told if that table has to stand for all
    */
   public static Optional<DataSpec> question(
-      RunDraft draft, Dataset table, DataSpec proposed, Consumer<String> notes) {
+      RunDraft draft, Dataset table, DataSpec proposed, Consumer<Diagnostic> notes) {
     if (epsilon(draft) == 0 || !DataDefaults.needsColumns(draft, proposed)) {
       return Optional.empty();
     }
@@ -99,12 +100,16 @@ public final class NoiseDefaults {
         || proposed.columns().size() > StatisticsQuery.MAX_COLUMNS
         || ofHistograms(draft) < MIN_EPSILON) {
       notes.accept(
-          "Warning: Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. "
-              + DataDefaults.WITHOUT_STATISTICS
-              + " It is published without noise, so use public data there.");
+          Diagnostic.warning(
+              "no-noisy-statistics",
+              "Noisy statistics need single rows, at most 1,000 columns, and an epsilon of about 0.4. "
+                  + DataDefaults.WITHOUT_STATISTICS
+                  + " It is published without noise, so use public data there."));
       return Optional.empty();
     }
-    notes.accept("Categories, classes and value ranges of --data are published without noise.");
+    notes.accept(
+        Diagnostic.info(
+            "Categories, classes and value ranges of --data are published without noise."));
     DataSpec wanted = draft.data("target").target().map(proposed::predicting).orElse(proposed);
     return Optional.of(UserError.reading("--data", () -> NoisyHistograms.question(table, wanted)));
   }

@@ -1,7 +1,6 @@
 package io.coppice.planner;
 
-import static io.coppice.common.Preconditions.unless;
-
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.nn.Architecture;
 import io.coppice.run.Choice;
@@ -127,7 +126,7 @@ final class PruningDefaults {
   }
 
   /** Says so if PruneFL cannot pay in a run, even if each decision removes all that it may. */
-  static Optional<String> tooShort(RunDefinition run) {
+  static Optional<Diagnostic> tooShort(RunDefinition run) {
     PruningPolicy pruning = run.definition().getPruning();
     if (!pruning.getPolicy().equals(PruneFl.NAME) || run.firstRound() < 0) {
       return Optional.empty();
@@ -147,12 +146,17 @@ final class PruningDefaults {
       }
     }
     double saving = 1 - upload / rounds;
-    return unless(
-        saving >= MIN_SAVING,
-        "Warning: This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
-        Figures.count(run.decisions().count(), "pruning step"),
-        Figures.count(rounds, "round"),
-        saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",
-        run.isComputable() && rounds >= UnitPruning.MIN_ROUNDS ? ", or --pruning units" : "");
+    return saving >= MIN_SAVING
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "too-short-to-prune",
+                "This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
+                Figures.count(run.decisions().count(), "pruning step"),
+                Figures.count(rounds, "round"),
+                saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",
+                run.isComputable() && rounds >= UnitPruning.MIN_ROUNDS
+                    ? ", or --pruning units"
+                    : ""));
   }
 }

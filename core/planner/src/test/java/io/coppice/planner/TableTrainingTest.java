@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.BatchSequence;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
@@ -108,6 +109,7 @@ class TableTrainingTest {
 
     assertThat(test(run, train(run, other), other).meanLoss()).isLessThan(2);
     assertThat(run.preprocess(other).notes())
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.matches("Warning: .*: x \\(.*"));
   }
 

@@ -2,6 +2,7 @@ package io.coppice.run;
 
 import static io.coppice.common.Preconditions.illegal;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.model.ParameterLayout;
@@ -122,7 +123,7 @@ public interface Algorithm {
   }
 
   /** What a user of a model must know about it, in sentences. */
-  default List<String> remarks(RunDefinition run, TrainedModel model) {
+  default List<Diagnostic> remarks(RunDefinition run, TrainedModel model) {
     return List.of();
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.host;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.planner.RunDraft;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.Partners.Partner;
@@ -81,7 +82,7 @@ public final class CoalitionDefaults {
       RunDraft draft,
       Coalition coalition,
       Optional<RunDefinition> earlier,
-      Consumer<String> notes) {
+      Consumer<Diagnostic> notes) {
     List<Partner> partners = new ArrayList<>(coalition.partners().all());
     if (!draft.isPrivate() || draft.text(AGENTS).isPresent() || partners.isEmpty()) {
       return draft;
@@ -98,9 +99,11 @@ public final class CoalitionDefaults {
     }
     if (!missing.isEmpty()) {
       notes.accept(
-          "Warning: These partners are left out, because they have not joined yet: "
-              + String.join(", ", missing)
-              + ".");
+          Diagnostic.warning(
+              "partners-not-joined",
+              "These partners are left out, because they have not joined yet: "
+                  + String.join(", ", missing)
+                  + "."));
     }
     return withKeepers(
             draft, partners.stream().map(Partner::name).sorted().toList(), earlier, notes)
@@ -119,7 +122,7 @@ public final class CoalitionDefaults {
       RunDraft draft,
       List<String> partners,
       Optional<RunDefinition> earlier,
-      Consumer<String> notes) {
+      Consumer<Diagnostic> notes) {
     List<String> keepers = keepers(draft, partners, earlier);
     if (keepers.containsAll(partners)) {
       return draft;
@@ -134,17 +137,20 @@ public final class CoalitionDefaults {
           QUORUM, quorum, all);
     }
     notes.accept(
-        "The keepers are %s; the other owners agree once to rely on them."
-            .formatted(String.join(", ", keepers)));
+        Diagnostic.info(
+            "The keepers are %s; the other owners agree once to rely on them.",
+            String.join(", ", keepers)));
     notes.accept(
-        "Each round waits for all keepers: choose partners that stay online, with "
-            + KEEPERS
-            + ".");
+        Diagnostic.info(
+            "Each round waits for all keepers: choose partners that stay online, with "
+                + KEEPERS
+                + "."));
     notes.accept(
-        hasNoise
-            ? "A round needs %s of %d partners.".formatted(quorum, all)
-            : "A round needs all %d partners. With privacy.epsilon, some may be away."
-                .formatted(all));
+        Diagnostic.info(
+            hasNoise
+                ? "A round needs %s of %d partners.".formatted(quorum, all)
+                : "A round needs all %d partners. With privacy.epsilon, some may be away."
+                    .formatted(all)));
     return draft.orElse(KEEPERS, keepers.toString()).orElse(QUORUM, quorum);
   }
 
@@ -177,14 +183,17 @@ public final class CoalitionDefaults {
   }
 
   /** A sentence for each unfinished run that needs a partner who has left, or has a new key. */
-  public static List<String> stranded(Coalition coalition, EventLog log) {
-    List<String> sentences = new ArrayList<>();
+  public static List<Diagnostic> stranded(Coalition coalition, EventLog log) {
+    List<Diagnostic> sentences = new ArrayList<>();
     for (RunState state : log.states(log.runs())) {
       List<String> gone = gone(coalition, state.run());
       if (!state.isOver() && !gone.isEmpty()) {
         sentences.add(
-            "Warning: Run %s cannot continue without %s; 'coppice run finish %1$s' ends it."
-                .formatted(state.run().id(), String.join(", ", gone)));
+            Diagnostic.warning(
+                "stranded-run",
+                "Run %s cannot continue without %s; 'coppice run finish %1$s' ends it.",
+                state.run().id(),
+                String.join(", ", gone)));
       }
     }
     return sentences;

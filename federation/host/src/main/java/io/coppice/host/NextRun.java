@@ -3,6 +3,7 @@ package io.coppice.host;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -125,7 +126,7 @@ final class NextRun {
    *
    * @param lost ids that partners refuse
    */
-  String id(Set<String> lost, Consumer<String> notes) {
+  String id(Set<String> lost, Consumer<Diagnostic> notes) {
     String stem =
         previous.run().id().replaceFirst("-\\d{1,5}$", "").replaceFirst("(?<=.{58}).+", "") + "-";
     int number =
@@ -142,8 +143,9 @@ final class NextRun {
     }
     if (!skipped.isEmpty()) {
       notes.accept(
-          "The log was rolled back: partners have seen %s, so this run gets the next name."
-              .formatted(Figures.list(skipped, 10)));
+          Diagnostic.info(
+              "The log was rolled back: partners have seen %s, so this run gets the next name.",
+              Figures.list(skipped, 10)));
     }
     return stem + number;
   }
@@ -155,7 +157,7 @@ final class NextRun {
     }
     Assessment assessment = Assessment.of(previous);
     if (assessment.isWarning()) {
-      out.printf("Warning about run %s: %s%n", previous.run().id(), assessment.text());
+      out.println(assessment.diagnostic().orElseThrow().about("Run " + previous.run().id()));
     }
     out.printf("Continues from run %s, after round %d.%n", earlier.id(), round.round());
     List<String> found =
@@ -194,7 +196,9 @@ final class NextRun {
         before.map(score -> Figures.decimals(score, 4)).orElse("not measured"));
     if (before.filter(score -> score > 0 && now < score / 2).isPresent()) {
       out.println(
-          "Warning: The model has less than half of its earlier score. A new model will probably be better: start without --from.");
+          Diagnostic.warning(
+              "stale-start-model",
+              "The model has less than half of its earlier score. A new model will probably be better: start without --from."));
     }
     List<String> unknown =
         IntStream.range(0, data.size())

@@ -4,6 +4,7 @@ import static io.coppice.run.privacy.GaussianAccountant.DELTA;
 import static io.coppice.run.privacy.GaussianAccountant.epsilon;
 import static io.coppice.run.privacy.GaussianAccountant.muSquared;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
@@ -57,13 +58,17 @@ record NoiseChoice(
    * @throws UserError with the ways on, if no run with noise would be useful or affordable
    */
   RunDraft applyTo(
-      RunDraft draft, Optional<Integer> people, OptionalDouble inherited, Consumer<String> notes) {
+      RunDraft draft,
+      Optional<Integer> people,
+      OptionalDouble inherited,
+      Consumer<Diagnostic> notes) {
     List<String> requiring = names(terms -> terms.need() != Need.OPTIONAL);
     if (draft.text(Settings.EPSILON).isPresent() || !draft.isPrivate()) {
       if (draft.isPrivate() && !draft.hasDifferentialPrivacy() && !requiring.isEmpty()) {
         notes.accept(
-            "The owners of %s require differential privacy, so each is asked for an exception."
-                .formatted(listed(requiring)));
+            Diagnostic.info(
+                "The owners of %s require differential privacy, so each is asked for an exception.",
+                listed(requiring)));
       }
       return draft;
     }
@@ -89,12 +94,12 @@ record NoiseChoice(
     }
     people.ifPresent(count -> checkPeople(count, epsilon));
     notes.accept(
-        "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all."
-            .formatted(
-                listed(requiring),
-                requiring.size() == 1 ? "requires" : "require",
-                text(epsilon),
-                Figures.count(leastPeople(USEFUL, epsilon))));
+        Diagnostic.info(
+            "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all.",
+            listed(requiring),
+            requiring.size() == 1 ? "requires" : "require",
+            text(epsilon),
+            Figures.count(leastPeople(USEFUL, epsilon))));
     return draft.orElse("privacy", "true").option("--epsilon", Settings.EPSILON, text(epsilon));
   }
 
@@ -114,8 +119,9 @@ record NoiseChoice(
   }
 
   /** The same as a warning, for an epsilon that the operator has given. */
-  void warnOfPeople(long people, double epsilon, Consumer<String> notes) {
-    tooFew(people, epsilon).ifPresent(why -> notes.accept("Warning: " + why));
+  void warnOfPeople(long people, double epsilon, Consumer<Diagnostic> notes) {
+    tooFew(people, epsilon)
+        .ifPresent(why -> notes.accept(Diagnostic.warning("too-few-for-noise", why)));
   }
 
   private Optional<String> tooFew(long people, double epsilon) {

@@ -1,12 +1,12 @@
 package io.coppice.host;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -87,7 +87,7 @@ public final class RunStarter {
   private final PrintWriter details;
 
   /** What the operator should know. It waits until the draft has no mistakes. */
-  private final List<String> notes = new ArrayList<>();
+  private final List<Diagnostic> notes = new ArrayList<>();
 
   /** Settings that follow from the data. */
   private List<Choice> choices = List.of();
@@ -229,7 +229,7 @@ public final class RunStarter {
     if (coalition.isPresent()) {
       CoalitionDefaults.fitDeadline(draft, run);
     }
-    draft.aboutNetwork().ifPresent(notes::add);
+    draft.aboutNetwork().map(Diagnostic::info).ifPresent(notes::add);
     notes.forEach(out::println);
     TrainingDefaults.explain(choices, draft, run, out, details);
   }
@@ -272,8 +272,10 @@ public final class RunStarter {
     Optional<Path> data = known.filter(Files::exists);
     if (data.isEmpty() && previous.isComputable()) {
       notes.add(
-          known.map(path -> "Warning: The test data " + path + " are gone. ").orElse("Warning: ")
-              + "Without --data, this run's models are not tested, unless 'coppice host' has --test-data.");
+          Diagnostic.warning(
+              "no-test-data",
+              known.map(path -> "The test data " + path + " are gone. ").orElse("")
+                  + "Without --data, this run's models are not tested, unless 'coppice host' has --test-data."));
     }
     return data;
   }
@@ -298,7 +300,10 @@ public final class RunStarter {
         DataDefaults.statistics(draft, own, proposal.spec(), notes::add);
     if (query.isEmpty() || options.dryRun()) {
       query.ifPresent(
-          _ -> notes.add("A real start derives the preprocessing from statistics of all agents."));
+          _ ->
+              notes.add(
+                  Diagnostic.info(
+                      "A real start derives the preprocessing from statistics of all agents.")));
       return alone;
     }
     // This also finds mistakes before anybody is asked.
@@ -313,9 +318,10 @@ public final class RunStarter {
       added.removeAll(common.spec().ignored());
       if (!added.isEmpty()) {
         notes.add(
-            "These columns are used after all, because other agents have values in them: "
-                + Figures.list(added, 10)
-                + ".");
+            Diagnostic.info(
+                "These columns are used after all, because other agents have values in them: "
+                    + Figures.list(added, 10)
+                    + "."));
       }
       details.printf(
           "To see the statistics: %s statistics %s%s%n", Shell.coppice(), id, cluster.given());
@@ -323,7 +329,9 @@ public final class RunStarter {
       int samples = Math.clamp(all.label().filled() / own.width(), agents, Integer.MAX_VALUE);
       return suit(draft, own, common.spec(), samples, samples / agents);
     } catch (UserError | DataFormatException e) {
-      notes.add("Warning: " + e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      notes.add(
+          Diagnostic.warning(
+              "no-statistics", e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS));
       return alone;
     }
   }
@@ -344,7 +352,9 @@ public final class RunStarter {
       throws IOException, InterruptedException {
     alone.complete(); // finds mistakes before any budget is spent
     if (options.dryRun()) {
-      notes.add("A real start derives the preprocessing from noisy histograms of all agents.");
+      notes.add(
+          Diagnostic.info(
+              "A real start derives the preprocessing from noisy histograms of all agents."));
       return NoiseDefaults.afterHistograms(alone);
     }
     TrainingRun.Builder wanted = NoiseDefaults.histograms(draft, question).complete();
@@ -353,7 +363,9 @@ public final class RunStarter {
     try {
       found = statistics.histogramsBefore(id, wanted, lostIds());
     } catch (UserError e) { // some agents may have paid for the histograms all the same
-      notes.add("Warning: " + e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      notes.add(
+          Diagnostic.warning(
+              "no-statistics", e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS));
       return NoiseDefaults.afterHistograms(alone);
     }
     tellAboutData(found.proposal().notes());
@@ -385,8 +397,8 @@ public final class RunStarter {
     return withChoices(suited);
   }
 
-  private void tellAboutData(List<String> sentences) {
-    sentences.forEach(note -> (Notes.isWarning(note) ? out : details).println(note));
+  private void tellAboutData(List<Diagnostic> sentences) {
+    sentences.forEach(note -> (note.isWarning() ? out : details).println(note));
   }
 
   private RunDraft withChoices(RunDraft draft) {

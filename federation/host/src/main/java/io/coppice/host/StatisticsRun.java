@@ -1,6 +1,7 @@
 package io.coppice.host;
 
 import io.coppice.audit.VerifiedStatistics;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
@@ -50,7 +51,7 @@ public record StatisticsRun(EventLog log, PrintWriter out) {
       Path data,
       Optional<String> label,
       Optional<Coalition> coalition,
-      Consumer<String> notes) {
+      Consumer<Diagnostic> notes) {
     Optional<String> chosen = label.or(() -> DataDefaults.label(given));
     Dataset own =
         UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN, chosen).labelled());

@@ -4,6 +4,7 @@ import static io.coppice.run.privacy.GaussianAccountant.muSquared;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.planner.RunDraft;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.relay.NoiseTerms.Need;
@@ -23,7 +24,7 @@ class NoiseChoiceTest {
   private final Map<String, NoiseTerms> terms =
       new TreeMap<>(
           Map.of("plant", new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true)));
-  private final List<String> notes = new ArrayList<>();
+  private final List<Diagnostic> notes = new ArrayList<>();
   private final RunDraft draft = new RunDraft().orElse("privacy", "true");
 
   private void clinic(Need need, double limit, double spent) {

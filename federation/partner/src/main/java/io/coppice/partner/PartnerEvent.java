@@ -1,5 +1,7 @@
 package io.coppice.partner;
 
+import io.coppice.common.Diagnostic;
+
 /**
  * What happens at a {@link PartnerNode}. Events stay on this machine, and may describe its data.
  */
@@ -7,6 +9,11 @@ public sealed interface PartnerEvent {
 
   /** The event as one line for people. The wording may change between versions. */
   String text();
+
+  /** The event with its severity and code. Each kind of warning has a code of its own. */
+  default Diagnostic diagnostic() {
+    return Diagnostic.info(text());
+  }
 
   /** Whether the owner should read it. {@code coppice join} shows the rest only with --verbose. */
   default boolean isImportant() {
@@ -38,10 +45,24 @@ public sealed interface PartnerEvent {
   }
 
   /** The partner stays out of a run, or something has failed and is retried. */
-  record Problem(String text) implements PartnerEvent {}
+  record Problem(String text) implements PartnerEvent {
+    @Override
+    public Diagnostic diagnostic() {
+      return Diagnostic.warning("problem", text);
+    }
+  }
 
   /** Anything else that the owner should know about runs, data and models. */
-  record Notice(String text) implements PartnerEvent {}
+  record Notice(Diagnostic diagnostic) implements PartnerEvent {
+    public Notice(String text) {
+      this(Diagnostic.info(text));
+    }
+
+    @Override
+    public String text() {
+      return diagnostic.toString();
+    }
+  }
 
   /** What needs no attention, such as the memory of a run or the progress of a download. */
   record Detail(String text) implements PartnerEvent {}

@@ -7,6 +7,7 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.LockFile;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentPolicy;
@@ -17,7 +18,6 @@ import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.table.ExpectedSchema;
 import io.coppice.learning.data.table.MappingAdvice;
 import io.coppice.partner.models.LabelCheck;
@@ -528,7 +528,7 @@ public final class PartnerNode implements AutoCloseable {
       agent.rejoin(upToDate);
     }
 
-    private void sayOnce(String subject, String line) {
+    private void sayOnce(String subject, Diagnostic line) {
       if (told.add(subject)) {
         say(line);
       }
@@ -540,7 +540,11 @@ public final class PartnerNode implements AutoCloseable {
         onNewData(List.of(run.id()));
       }
       MappingAdvice.onUnknownClasses(data.newest(), run.dataSpec())
-          .ifPresent(advice -> sayOnce(advice, "Warning: Run " + run.id() + ": " + advice));
+          .ifPresent(
+              advice ->
+                  sayOnce(
+                      advice,
+                      Diagnostic.warning("unmapped-classes", "Run " + run.id() + ": " + advice)));
       return Optional.of(data.schema());
     }
 
@@ -551,7 +555,7 @@ public final class PartnerNode implements AutoCloseable {
 
     @Override
     public AgentData samplesFor(RunDefinition run) throws InterruptedException {
-      sayOnce(run.digest(), announcement(run));
+      sayOnce(run.digest(), Diagnostic.info(announcement(run)));
       detail("Its preprocessing is in " + home.file(PreprocessingConsent.file(run)) + ".");
       if (run.hasDifferentialPrivacy()) {
         detail(String.join(" ", PrivacyGuarantee.of(run, log::runs).promise()));
@@ -560,16 +564,15 @@ public final class PartnerNode implements AutoCloseable {
             .doubt(run)
             .map(
                 why ->
-                    "Warning: The model of "
-                        + run.id()
-                        + " will not become your current model: "
-                        + why)
-            .ifPresent(line -> sayOnce(line, line));
+                    Diagnostic.warning(
+                        "unverified-origin",
+                        "The model of " + run.id() + " will not become your current model: " + why))
+            .ifPresent(line -> sayOnce(line.text(), line));
       }
       run.continuesFrom()
           .flatMap(from -> log.find(Optional.of(from.getRun())))
           .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
-          .ifPresent(line -> sayOnce(Notes.isWarning(line) ? "labels" : line, line));
+          .ifPresent(line -> sayOnce(line.isWarning() ? line.code() : line.text(), line));
       return data.samplesFor(run);
     }
   }
@@ -691,7 +694,7 @@ public final class PartnerNode implements AutoCloseable {
     }
   }
 
-  private void say(String line) {
+  private void say(Diagnostic line) {
     tell(new PartnerEvent.Notice(line));
   }
 

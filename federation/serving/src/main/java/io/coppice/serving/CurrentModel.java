@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.predict.Model;
@@ -131,7 +132,8 @@ public final class CurrentModel implements AutoCloseable {
   }
 
   private boolean keep(String why) {
-    err.printf("Warning: Still using the model %s. %s%n", name(), why);
+    err.println(
+        Diagnostic.warning("model-not-reloaded", "Still using the model %s. %s", name(), why));
     return false;
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.ClientConfigFile;
@@ -77,9 +78,12 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
       Set<String> topics = admin.listTopics().names().get();
       if (created.isPresent()
           && topics.contains(Topic.RUNS.name(ClusterConfig.DEFAULT_TOPIC_PREFIX))) {
-        err.printf(
-            "Warning: %s also holds a coalition's log, so its operator may read %s.%n",
-            brokers, name);
+        err.println(
+            Diagnostic.warning(
+                "shared-broker",
+                "%s also holds a coalition's log, so its operator may read %s.",
+                brokers,
+                name));
       }
       if (created.isPresent() && !topics.contains(name)) {
         admin.createTopics(List.of(new NewTopic(name, created, Optional.empty()))).all().get();

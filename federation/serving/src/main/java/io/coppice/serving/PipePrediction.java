@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.Row;
 import io.coppice.learning.data.table.RowWindows;
@@ -133,9 +134,10 @@ public final class PipePrediction {
           .ifPresent(
               lost ->
                   predictor.tellOnce(
-                      "lost",
-                      "Warning: The field %s is not copied, because the first record lacks it. --json copies all fields."
-                          .formatted(lost)));
+                      Diagnostic.warning(
+                          "field-not-copied",
+                          "The field %s is not copied, because the first record lacks it. --json copies all fields.",
+                          lost)));
     }
     rows.clear();
   }

@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.TextTable;
 import io.coppice.learning.data.DataSpec;
@@ -41,7 +42,7 @@ public final class PredictionReport {
   private final Predictions answers;
   private final Optional<NewRows> rows;
   private final boolean hasRegions;
-  private final List<String> aboutPictures;
+  private final List<Diagnostic> aboutPictures;
   private final BitSet answered = new BitSet();
 
   /**
@@ -65,7 +66,10 @@ public final class PredictionReport {
                   "--region", () -> Images.regions(whole, regions, opened.namesObjects()))
               : whole;
       predicted = UserError.reading("--data", () -> opened.predictAll(data));
-      aboutPictures = hasRegions ? Regions.notes(regions, opened) : aboutWholePictures(opened);
+      aboutPictures =
+          hasRegions
+              ? Regions.notes(regions, opened).stream().map(Diagnostic::info).toList()
+              : aboutWholePictures(opened);
     }
     answers = predicted.outputs();
     rows = predicted.rows();
@@ -74,7 +78,7 @@ public final class PredictionReport {
         .forEach(answered::set);
   }
 
-  private List<String> aboutWholePictures(Model opened) {
+  private List<Diagnostic> aboutWholePictures(Model opened) {
     if (!data.areResizable() || Images.part(data, 0).isPresent()) {
       return List.of();
     }
@@ -83,17 +87,19 @@ public final class PredictionReport {
             .map(opened::cutOff)
             .filter(share -> share > Regions.NEGLIGIBLE)
             .summaryStatistics();
-    List<String> notes = new ArrayList<>();
+    List<Diagnostic> notes = new ArrayList<>();
     if (cut.getCount() > 0) {
       notes.add(
-          Regions.cutOff(Figures.count(cut.getCount(), "image"), cut.getAverage())
-              + " Name another part with "
-              + Regions.EXAMPLE
-              + ".");
+          Diagnostic.info(
+              Regions.cutOff(Figures.count(cut.getCount(), "image"), cut.getAverage())
+                  + " Name another part with "
+                  + Regions.EXAMPLE
+                  + "."));
     }
     if (opened.namesObjects()) {
       notes.add(
-          "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
+          Diagnostic.info(
+              "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region."));
     }
     return notes;
   }
@@ -144,37 +150,46 @@ public final class PredictionReport {
    *
    * @param tested the model's accuracy on test data, if it is known
    */
-  public List<String> notes(OptionalDouble tested) {
-    List<String> notes =
+  public List<Diagnostic> notes(OptionalDouble tested) {
+    List<Diagnostic> notes =
         new ArrayList<>((data.size() < Drift.MIN_SAMPLES ? data : answers.inputs()).notes());
     rows.ifPresent(table -> notes.addAll(table.notes()));
     notes.addAll(aboutPictures);
     PredictionMetrics counts = new PredictionMetrics();
     IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(counts::add);
     data.leftOutRows().stream().forEach(_ -> counts.add(LEFT_OUT));
-    notes.add(counts.summary());
+    notes.add(Diagnostic.info(counts.summary()));
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
       notes.add(
-          "On the %s with a known label: %s."
-              .formatted(Figures.count(labelled.length), answers.score(labelled)));
+          Diagnostic.info(
+              "On the %s with a known label: %s.",
+              Figures.count(labelled.length), answers.score(labelled)));
     }
     int[] objects =
         Arrays.stream(labelled).filter(i -> !data.className(i).equals(Images.BACKGROUND)).toArray();
     if (data.areResizable() && objects.length > 0 && objects.length < labelled.length) {
       notes.add(
-          "On the %s that are not background: %s."
-              .formatted(Figures.count(objects.length), answers.score(objects)));
+          Diagnostic.info(
+              "On the %s that are not background: %s.",
+              Figures.count(objects.length), answers.score(objects)));
     }
-    count(
-        Prediction::isUnknown,
-        "Unknown: %s, unlike the training photos."
-            + (labelled.length > 0 ? " The accuracy counts their nearest class." : ""),
-        notes);
-    count(
-        Prediction::isDark,
-        "Warning: Much darker than the training photos: %s. Their answers may be wrong.",
-        notes);
+    count(Prediction::isUnknown)
+        .ifPresent(
+            images ->
+                notes.add(
+                    Diagnostic.info(
+                        "Unknown: %s, unlike the training photos.%s",
+                        images,
+                        labelled.length > 0 ? " The accuracy counts their nearest class." : "")));
+    count(Prediction::isDark)
+        .ifPresent(
+            images ->
+                notes.add(
+                    Diagnostic.warning(
+                        "dark",
+                        "Much darker than the training photos: %s. Their answers may be wrong.",
+                        images)));
     if (model.target().isEmpty() && 2 * labelled.length > answered.cardinality()) {
       checkConfidence(labelled, 1 - answers.meanError(labelled), "on these data", notes);
     } else {
@@ -185,23 +200,23 @@ public final class PredictionReport {
     return notes;
   }
 
-  private void count(Predicate<Prediction> kind, String sentence, List<String> notes) {
+  private Optional<String> count(Predicate<Prediction> kind) {
     long count = answered.stream().mapToObj(predicted::get).filter(kind).count();
-    if (count > 0) {
-      notes.add(sentence.formatted(Figures.count(count, "image")));
-    }
+    return count == 0 ? Optional.empty() : Optional.of(Figures.count(count, "image"));
   }
 
-  private void checkConfidence(int[] samples, double accuracy, String where, List<String> notes) {
+  private void checkConfidence(
+      int[] samples, double accuracy, String where, List<Diagnostic> notes) {
     double confidence = answers.meanConfidence(samples);
     if (Math.abs(confidence - accuracy) > Predictions.tolerance(samples.length)) {
       notes.add(
-          "Warning: The predictions have a mean probability of %s, but the accuracy %s is %s. The model is %s, or the data have drifted."
-              .formatted(
-                  Figures.decimals(confidence, 2),
-                  where,
-                  Figures.decimals(accuracy, 2),
-                  confidence > accuracy ? "overconfident" : "underconfident"));
+          Diagnostic.warning(
+              "miscalibrated",
+              "The predictions have a mean probability of %s, but the accuracy %s is %s. The model is %s, or the data have drifted.",
+              Figures.decimals(confidence, 2),
+              where,
+              Figures.decimals(accuracy, 2),
+              confidence > accuracy ? "overconfident" : "underconfident"));
     }
   }
 }

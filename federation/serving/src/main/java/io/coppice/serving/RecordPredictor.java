@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.Drift;
 import io.coppice.learning.data.table.Row;
@@ -75,7 +76,7 @@ public final class RecordPredictor {
       Map<String, Object> fields, RowWindows windows, Optional<String> key, long position) {
     Row row = reader.read(fields);
     if (!row.absent().isEmpty() && told.add("absent")) {
-      err.println("Warning: " + advice(fields));
+      err.println(Diagnostic.warning("missing-fields", advice(fields)));
     }
     if (row.cells().isEmpty()) {
       return new Answer(row.others(), Prediction.none("has none of the model's columns"), true);
@@ -114,16 +115,16 @@ public final class RecordPredictor {
 
   /** Warns once, and again only after the means were back to normal. */
   void checkDrift() {
-    Optional<String> warning = drift.warning();
+    Optional<Diagnostic> warning = drift.warning();
     warning.filter(_ -> !hasDrifted).ifPresent(err::println);
     hasDrifted = warning.isPresent();
     drift = new Drift(current.data(), current.model().window());
   }
 
-  /** Says something only the first time. */
-  void tellOnce(String kind, String sentence) {
-    if (told.add(kind)) {
-      err.println(sentence);
+  /** Prints a kind of warning only the first time. */
+  void tellOnce(Diagnostic warning) {
+    if (told.add(warning.code())) {
+      err.println(warning);
     }
   }
 }

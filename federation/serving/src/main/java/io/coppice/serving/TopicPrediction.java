@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.AvroRows;
@@ -140,7 +141,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         }
         String why = UserError.sentence(e instanceof KafkaException ? Failures.root(e) : e);
         if (predictor.counts.setFault(Optional.of(why))) {
-          predictor.err.println("Warning: Answers are paused, but no record is lost. " + why);
+          predictor.err.println(
+              Diagnostic.warning(
+                  "answers-paused", "Answers are paused, but no record is lost. " + why));
         }
       }
     } while (!stop.await(PAUSE));
@@ -311,9 +314,13 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
       return predictor.answer(fields, windows, key, record.offset());
     } catch (DataFormatException e) {
       predictor.tellOnce(
-          "broken",
-          "Warning: The record at offset %d of %s-%d gets no prediction: %s. Further such records are only marked."
-              .formatted(record.offset(), record.topic(), record.partition(), e.getMessage()));
+          Diagnostic.warning(
+              "broken-record",
+              "The record at offset %d of %s-%d gets no prediction: %s. Further such records are only marked.",
+              record.offset(),
+              record.topic(),
+              record.partition(),
+              e.getMessage()));
       return Answer.broken(e.getMessage());
     }
   }
@@ -354,7 +361,8 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
             PredictionWriter.row(place, answer, model.data(), Optional.of(model.name())));
     if (json.length > MAX_BYTES && !answer.copied().isEmpty()) {
       predictor.tellOnce(
-          "large", "Warning: Records above 100 kB get answers without their fields.");
+          Diagnostic.warning(
+              "large-record", "Records above 100 kB get answers without their fields."));
       return reply(record, new Answer(Map.of(), answer.prediction(), false));
     }
     return new ProducerRecord<>(

@@ -2,6 +2,7 @@ package io.coppice.serving;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.run.user.UserError;
 import java.io.PrintWriter;
@@ -56,7 +57,8 @@ public final class TopicWriter extends Writer {
               new ProducerRecord<>(topic.name(), key, line.substring(0, end).getBytes(UTF_8)),
               (_, failure) -> {
                 if (failure != null && lost.getAndIncrement() == 0) {
-                  err.println("Warning: " + topic.refusal(failure).getMessage());
+                  err.println(
+                      Diagnostic.warning("write-refused", topic.refusal(failure).getMessage()));
                 }
               });
     }

@@ -1,5 +1,6 @@
 package io.coppice.serving;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.Numbers;
 import io.coppice.learning.data.image.Box;
@@ -61,7 +62,7 @@ public final class VideoPrediction implements AutoCloseable {
   private final Map<String, RegionAnswer> regions = new LinkedHashMap<>();
   private final PrintWriter changes;
   private final PrintWriter err;
-  private final Set<String> told = new HashSet<>();
+  private final Set<Diagnostic> told = new HashSet<>();
 
   /** What the last frames took. The first ones wait for the compiler. */
   private final double[] nanos = new double[100];
@@ -204,7 +205,12 @@ public final class VideoPrediction implements AutoCloseable {
       counts.setFault(Optional.of("No signal from " + source.name() + "."));
       err.printf("Lost %s (%s). Opening it again until it is back.%n", source.name(), why);
     } else if (!source.isLive() && problem.isPresent()) {
-      err.printf("Warning: Frames of %s may be missing or damaged (%s).%n", source.name(), why);
+      err.println(
+          Diagnostic.warning(
+              "damaged-frames",
+              "Frames of %s may be missing or damaged (%s).",
+              source.name(),
+              why));
     }
   }
 
@@ -340,7 +346,9 @@ public final class VideoPrediction implements AutoCloseable {
     counts.add(prediction);
     if (prediction.isDark()) {
       tellOnce(
-          "Warning: Some pictures are much darker than the training photos, so their answers may be wrong.");
+          Diagnostic.warning(
+              "dark",
+              "Some pictures are much darker than the training photos, so their answers may be wrong."));
     }
   }
 
@@ -348,14 +356,15 @@ public final class VideoPrediction implements AutoCloseable {
     double share = model().orElseThrow().cutOff(proportions);
     if (share > Regions.NEGLIGIBLE) {
       tellOnce(
-          Regions.cutOff("each frame", share)
-              + " Name another part with "
-              + Regions.EXAMPLE
-              + ", or find what moves with --objects.");
+          Diagnostic.info(
+              Regions.cutOff("each frame", share)
+                  + " Name another part with "
+                  + Regions.EXAMPLE
+                  + ", or find what moves with --objects."));
     }
   }
 
-  private void tellOnce(String sentence) {
+  private void tellOnce(Diagnostic sentence) {
     if (told.add(sentence)) {
       err.println(sentence);
     }

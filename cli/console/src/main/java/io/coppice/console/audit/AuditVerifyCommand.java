@@ -11,6 +11,7 @@ import io.coppice.audit.UnusableCheckpointException;
 import io.coppice.audit.Verification;
 import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.FileFault;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.ProgressLine;
@@ -228,7 +229,7 @@ final class AuditVerifyCommand extends Subcommand {
       out.println(
           "Not proved: that agents have limited each record, and keepers have added noise.");
       result.missingNoise().ifPresent(out::println);
-      result.growingSums().ifPresent(text -> out.println("Warning: " + text));
+      result.growingSums().ifPresent(out::println);
     }
     printSigned(run, result);
     result.link().ifPresent(out::println);
@@ -292,10 +293,13 @@ final class AuditVerifyCommand extends Subcommand {
           Figures.count(signed.unsigned(), "update"));
     }
     if (signed.otherModels() > 0) {
-      out.printf(
-          "Warning: %s, the first of agent %s, began with another model than this log's. The"
-              + " agent has lied, or read another log.%n",
-          Figures.count(signed.otherModels(), "update"), signed.firstOther());
+      out.println(
+          Diagnostic.warning(
+              "other-start-model",
+              "%s, the first of agent %s, began with another model than this log's. The"
+                  + " agent has lied, or read another log.",
+              Figures.count(signed.otherModels(), "update"),
+              signed.firstOther()));
     }
   }
 

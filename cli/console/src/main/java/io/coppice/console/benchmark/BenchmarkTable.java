@@ -54,7 +54,7 @@ record BenchmarkTable(PrintWriter out, Subject subject) {
   }
 
   private void printSubject() {
-    out.println(LoggedModel.sentence(subject.model()));
+    LoggedModel.describe(subject.model(), out);
     out.printf("Dense: every layer with all weights, zeros for pruned ones.%n");
     out.printf(
         "Pruned: only active weights (%s): %s; dense: %s.%n",

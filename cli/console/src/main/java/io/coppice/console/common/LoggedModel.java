@@ -1,5 +1,6 @@
 package io.coppice.console.common;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.learning.export.TrainedModel;
@@ -11,6 +12,7 @@ import io.coppice.run.user.UserError;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
+import java.io.PrintWriter;
 import java.util.Optional;
 
 /** Reads a model from a log. */
@@ -71,26 +73,28 @@ public final class LoggedModel {
     }
   }
 
-  /** The origin and the density of a model, and whether it computes anything. */
-  public static String sentence(TrainedModel model) {
+  /** Prints the origin and the density of a model, and whether it computes anything. */
+  public static void describe(TrainedModel model, PrintWriter out) {
     int broken = 0;
     for (float parameter : model.parameters()) {
       broken += Float.isFinite(parameter) ? 0 : 1;
     }
-    return String.format(
-            "Run %s, after round %d: %s, mask %d, density %s, %s of %s parameters active.",
-            model.run(),
-            model.round(),
-            model.architecture().network(),
-            model.maskVersion(),
-            Figures.decimals(model.mask().density(), 4),
-            Figures.count(model.mask().activeParameters()),
-            Figures.count(model.parameters().length))
-        + (broken == 0
-            ? ""
-            : String.format(
-                "%nWarning: %s of its parameters are not numbers, so it predicts nothing: its"
-                    + " training diverged, or the file is broken.",
-                Figures.count(broken)));
+    out.printf(
+        "Run %s, after round %d: %s, mask %d, density %s, %s of %s parameters active.%n",
+        model.run(),
+        model.round(),
+        model.architecture().network(),
+        model.maskVersion(),
+        Figures.decimals(model.mask().density(), 4),
+        Figures.count(model.mask().activeParameters()),
+        Figures.count(model.parameters().length));
+    if (broken > 0) {
+      out.println(
+          Diagnostic.warning(
+              "non-finite-parameters",
+              "%s of its parameters are not numbers, so it predicts nothing: its"
+                  + " training diverged, or the file is broken.",
+              Figures.count(broken)));
+    }
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.console.common;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.PlainText;
 import java.io.PrintWriter;
 import java.util.LinkedHashSet;
@@ -10,14 +11,14 @@ import org.jline.utils.AttributedString;
  * The output of every command. Records, files and names are written by strangers, so nothing in
  * them may control the terminal: their control characters appear as text.
  *
- * <p>A line that starts with "Warning" is a warning, and stands out on a terminal.
+ * <p>A {@link Diagnostic} that is a warning stands out on a terminal.
  */
 public final class PlainWriter extends PrintWriter {
 
   /** Bold and red. The partners' archive has no library for terminals. */
   private static final String WARNING = "\033[1;31m%s\033[0m";
 
-  private final Set<String> held = new LinkedHashSet<>();
+  private final Set<Diagnostic> held = new LinkedHashSet<>();
   private boolean isHolding;
 
   public PlainWriter(PrintWriter out) {
@@ -40,31 +41,21 @@ public final class PlainWriter extends PrintWriter {
   }
 
   @Override
-  public synchronized void println(String line) {
-    if (line == null || !line.startsWith("Warning")) {
-      super.println(line);
+  public synchronized void println(Object line) {
+    if (!(line instanceof Diagnostic warning && warning.isWarning())) {
+      println(String.valueOf(line));
     } else if (isHolding) {
-      held.add(line);
+      held.add(warning);
     } else {
-      String text = PlainText.lines(line);
+      String text = PlainText.lines(warning.toString());
       printRaw(isTerminal() ? WARNING.formatted(text) : text);
     }
   }
 
   @Override
-  public void println(Object line) {
-    println(String.valueOf(line));
-  }
-
-  @Override
   public PrintWriter format(String format, Object... values) {
-    String text = format.formatted(values);
-    if (text.stripLeading().startsWith("Warning") && text.endsWith("\n")) {
-      println(text.strip());
-    } else {
-      write(text);
-      flush();
-    }
+    write(format.formatted(values));
+    flush();
     return this;
   }
 

@@ -4,6 +4,8 @@ import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.Shell;
 import io.coppice.common.TextTable;
@@ -60,7 +62,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
       draft.set("model.network=mlp");
     }
     label.ifPresent(column -> draft.option("--label", "data.label", column));
-    Stream<String> notes = LocalData.rehearse(path, parts, draft).stream();
+    Stream<Diagnostic> notes = LocalData.rehearse(path, parts, draft).stream();
     out.printf(
         "%s: %s samples for training and %s for tests%s%n",
         path,
@@ -121,7 +123,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
             () ->
                 facts.put(
                     "classes",
-                    Notes.brief(
+                    Figures.brief(
                         classes(data, spec).entrySet().stream()
                             .map(own -> own.getKey() + " (" + count(own.getValue()) + ")")
                             .toList(),
@@ -132,7 +134,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
         columns.isEmpty()
             ? "samples of %d x %d x %d values"
                 .formatted(data.channels(), data.height(), data.width())
-            : count(columns.size(), "column") + ": " + Notes.brief(columns, WIDTH));
+            : count(columns.size(), "column") + ": " + Figures.brief(columns, WIDTH));
     data.personColumn().ifPresent(column -> facts.put("people", "identified by " + column));
     testData.ifPresent(how -> facts.put("test data", how));
     facts.forEach((name, value) -> out.printf("  %-11s%s%n", name, PlainText.line(value)));
@@ -149,27 +151,28 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
         : "your own";
   }
 
-  private void finish(Stream<String> all, String nextStep) {
-    List<String> notes = Notes.ordered(all);
-    printParagraph(notes.stream().filter(note -> isVerbose && !Notes.isWarning(note)).toList());
+  private void finish(Stream<Diagnostic> all, String nextStep) {
+    List<Diagnostic> notes = Notes.ordered(all);
+    printParagraph(notes.stream().filter(note -> isVerbose && !note.isWarning()).toList());
     out.printf("%n%s%n", nextStep);
     if (!isVerbose) {
       out.println("Add --verbose to this check to see the details of the preprocessing.");
     }
-    printParagraph(notes.stream().filter(Notes::isWarning).toList());
+    printParagraph(notes.stream().filter(Diagnostic::isWarning).toList());
   }
 
-  private void printParagraph(List<String> lines) {
+  private void printParagraph(List<Diagnostic> lines) {
     if (!lines.isEmpty()) {
       out.println();
       lines.forEach(out::println);
     }
   }
 
-  private static Stream<String> ifFew(long people, Dataset data) {
+  private static Stream<Diagnostic> ifFew(long people, Dataset data) {
     Notes notes = new Notes();
     notes.warnIf(
         people < DisclosureLimits.MIN_SAMPLES,
+        "too-few-people",
         "There are %d different people or samples, but a private run needs %d from each partner.%s",
         people,
         DisclosureLimits.MIN_SAMPLES,

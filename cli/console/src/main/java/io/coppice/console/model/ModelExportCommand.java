@@ -1,6 +1,7 @@
 package io.coppice.console.model;
 
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.console.common.CoppiceHome;
@@ -94,21 +95,25 @@ final class ModelExportCommand extends Subcommand {
     TrainedModel written = fullSize ? model : CompactModel.of(model);
     try {
       String result = isC ? writeC(written) : writeOnnx(written);
-      out.println(LoggedModel.sentence(model));
+      LoggedModel.describe(model, out);
       model.privacy().lines().forEach(out::println);
       out.println(result);
       if (!isC && !fullSize) {
         OnnxFile.adviceOnSize(written).ifPresent(out::println);
       }
-      List<String> warnings = card.warnings();
+      List<Diagnostic> warnings = card.warnings();
       if (int8) {
-        card.warn("The weights were rounded to 8 bits after these tests.");
+        card.warn(
+            Diagnostic.warning(
+                "quantised-after-test", "The weights were rounded to 8 bits after these tests."));
       }
       out.printf("%s is its model card.%n", card.writeBeside(file));
       if (unknown) {
-        out.printf(
-            "Warning: %s lets the model answer 'unknown'. Its class means and covariance can show which photos the partners have used, so share it only with their consent.%n",
-            NoveltyDetector.beside(file));
+        out.println(
+            Diagnostic.warning(
+                "novelty-file-private",
+                "%s lets the model answer 'unknown'. Its class means and covariance can show which photos the partners have used, so share it only with their consent.",
+                NoveltyDetector.beside(file)));
       }
       warnings.forEach(out::println);
     } catch (IllegalArgumentException e) {

@@ -7,6 +7,7 @@ import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -99,7 +100,7 @@ public final class ResultCommand extends Subcommand {
       ModelCard card =
           ModelCard.of(model, open.log(), view)
               .verified("The whole run was recomputed from its signed updates.");
-      verified.origin().ifPresent(card::warn);
+      verified.origin().ifPresent(text -> card.warn(Diagnostic.warning("unverified-start", text)));
       verified.run().growingSums().ifPresent(card::warn);
       Optional<String> score = own.map(samples -> card.testOn(samples, false));
       Path page = card.write(file);
@@ -112,7 +113,7 @@ public final class ResultCommand extends Subcommand {
           Figures.decimals(model.mask().density(), 4));
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);
-      run.algorithm().remarks(run, model).forEach(out::println);
+      run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
       score.ifPresent(
           text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
       card.rareClasses().forEach(out::println);
@@ -151,7 +152,7 @@ public final class ResultCommand extends Subcommand {
     if (assessment.level() == Assessment.Level.USELESS) {
       throw UserError.failed("%s", assessment.text());
     }
-    assessment.line().ifPresent(out::println);
+    assessment.diagnostic().ifPresent(out::println);
   }
 
   /** Fails before the verification, which takes long. */
@@ -215,7 +216,7 @@ public final class ResultCommand extends Subcommand {
       line.wipe();
       result.link().ifPresent(out::println);
       result.missingNoise().ifPresent(out::println);
-      result.growingSums().ifPresent(text -> out.println("Warning: " + text));
+      result.growingSums().ifPresent(out::println);
       origin.ifPresent(out::println);
       return new Verified(result, origin);
     } catch (Violation e) {

@@ -54,7 +54,7 @@ final class RunWatchCommand extends Subcommand {
               "%nTo verify the run, and get its model:%n  %s result %s%s%n",
               Shell.coppice(), run.id(), options);
         }
-        assessment.line().ifPresent(line -> out.printf("%n%s%n", line));
+        assessment.print(out);
       } else if (view.standing() == RunView.Standing.VOID) {
         RunStatus status = RunStatus.of(view);
         out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());

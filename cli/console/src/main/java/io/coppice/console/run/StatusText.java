@@ -91,7 +91,7 @@ public record StatusText(PrintWriter out) {
       String of = run.finished().isPresent() ? "" : " of " + Figures.round(run.lastClosedRound());
       line("seal", run.seal() + of);
     }
-    Assessment.of(run).line().ifPresent(text -> out.printf("%n%s%n", text));
+    Assessment.of(run).print(out);
   }
 
   private void line(String label, String text) {

@@ -2,6 +2,7 @@ package io.coppice.console.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
@@ -14,14 +15,15 @@ class WarningsTest {
     PlainWriter out = new PlainWriter(new PrintWriter(text));
 
     out.holdWarnings();
-    out.println("Warning: One.");
-    out.printf("%nWarning: %s.%n", "Two");
-    out.printf("Warning: One.%n");
-    out.println("The result.");
+    out.println(Diagnostic.warning("one", "One."));
+    out.println(Diagnostic.warning("two", "%s.", "Two"));
+    out.println(Diagnostic.warning("one", "One."));
+    out.println(Diagnostic.info("Warning lights: 3 rows."));
     out.printWarnings();
-    out.println("Warning: Later.");
+    out.println(Diagnostic.warning("later", "Later."));
 
     assertThat(text.toString().lines())
-        .containsExactly("The result.", "", "Warning: One.", "Warning: Two.", "Warning: Later.");
+        .containsExactly(
+            "Warning lights: 3 rows.", "", "Warning: One.", "Warning: Two.", "Warning: Later.");
   }
 }

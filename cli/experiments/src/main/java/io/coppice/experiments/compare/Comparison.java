@@ -92,7 +92,7 @@ public final class Comparison {
             .toList();
     runs.forEach(data::share);
     data.prepare("--out", options.out, openLogFile);
-    DiskSpace.warning("--out", options.out, runs).ifPresent(w -> say("%s", w));
+    DiskSpace.warning("--out", options.out, runs).ifPresent(out::println);
     say("Comparing %s", String.join(", ", options.policies));
     Interruptible.run(
         () -> {

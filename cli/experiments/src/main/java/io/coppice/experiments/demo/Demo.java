@@ -5,6 +5,7 @@ import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
@@ -13,7 +14,6 @@ import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
@@ -97,7 +97,7 @@ public record Demo(
     report.ifPresent(ReportFile::checkWritable);
     Federation.checkPort(port);
     data.prepare("--dir", directory, openLogFile);
-    DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(w -> say("%s", w));
+    DiskSpace.warning("--dir", directory, List.of(run.build())).ifPresent(out::println);
     data.notes(run.build()).forEach(this::tellAboutData);
     if (run.getTraining().getWeights() == UpdateWeights.EQUAL
         && !draft.isPrivate()
@@ -126,10 +126,15 @@ public record Demo(
             .filter(size -> size < batch)
             .summaryStatistics();
     if (few.getCount() > 0) {
-      say(
-          "Warning: %d of %d agents have fewer samples than a batch of %d; the smallest has %d. Their"
-              + " updates count like all others; --set training.weights=samples changes that.",
-          few.getCount(), shares.size(), batch, few.getMin());
+      out.println(
+          Diagnostic.warning(
+              "small-agents",
+              "%d of %d agents have fewer samples than a batch of %d; the smallest has %d. Their"
+                  + " updates count like all others; --set training.weights=samples changes that.",
+              few.getCount(),
+              shares.size(),
+              batch,
+              few.getMin()));
     }
   }
 
@@ -192,8 +197,8 @@ public record Demo(
     }
   }
 
-  private void tellAboutData(String note) {
-    (Notes.isWarning(note) ? out : details).println(note);
+  private void tellAboutData(Diagnostic note) {
+    (note.isWarning() ? out : details).println(note);
   }
 
   private void describePrivacy(RunDefinition run, LocalData data, List<AgentData> shares) {
@@ -214,10 +219,12 @@ public record Demo(
               .mapToInt(own -> own.train().size() - own.preprocess(run).train().size())
               .sum();
       if (unused > 0) {
-        say(
-            "Warning: The agents leave out %s, because a private run hides classes and values that"
-                + " fewer than five people at a site share.",
-            Figures.count(unused, "sample"));
+        out.println(
+            Diagnostic.warning(
+                "rare-samples-hidden",
+                "The agents leave out %s, because a private run hides classes and values that"
+                    + " fewer than five people at a site share.",
+                Figures.count(unused, "sample")));
       }
     }
   }
@@ -281,7 +288,7 @@ public record Demo(
   }
 
   private void describeModel(RunDefinition run, TrainedModel model, ObjectNode json) {
-    run.algorithm().remarks(run, model).forEach(out::println);
+    run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
     try {
       TrainedModel compact = CompactModel.of(model);
       long bytes = OnnxFile.size(compact, CoppiceVersion.read());
@@ -290,7 +297,9 @@ public record Demo(
           .printf("The model's ONNX file has %s.%n", Figures.bytes(bytes));
       OnnxFile.adviceOnSize(compact).ifPresent(details::println);
     } catch (IllegalArgumentException e) {
-      say("Warning: The model has no compact ONNX file: %s", e.getMessage());
+      out.println(
+          Diagnostic.warning(
+              "no-compact-model", "The model has no compact ONNX file: %s", e.getMessage()));
     }
   }
 
@@ -306,7 +315,9 @@ public record Demo(
       Optional<long[]> sum = RunModels.sum(model.round(), log, view.run());
       card = sum.isPresent() ? card.knowing(view.run(), sum.get(), test, true) : card;
     } catch (IllegalArgumentException e) {
-      say("Warning: The model cannot answer 'unknown': %s", e.getMessage());
+      out.println(
+          Diagnostic.warning(
+              "no-novelty-detector", "The model cannot answer 'unknown': %s", e.getMessage()));
     }
     Path file = photoModel(directory, model.run());
     try {
@@ -346,6 +357,6 @@ public record Demo(
     say("  %s page --dir %s", coppice, dir);
     say("  %s tail rounds --dir %s", coppice, dir);
     say("  %s audit verify %s --dir %s", coppice, run.id(), dir);
-    assessment.line().ifPresent(line -> say("%n%s", line));
+    assessment.print(out);
   }
 }

@@ -1,7 +1,6 @@
 package io.coppice.experiments.federation;
 
-import static io.coppice.common.Preconditions.unless;
-
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
@@ -28,21 +27,24 @@ public final class DiskSpace {
    * @param option that names the directory
    * @param directory keeps the log, maybe already a part of it
    */
-  public static Optional<String> warning(
+  public static Optional<Diagnostic> warning(
       String option, Path directory, Collection<TrainingRun> runs) {
     double most = runs.stream().mapToDouble(DiskSpace::mostBytes).sum();
     return warning(option, directory, most - used(directory), directory.toFile().getUsableSpace());
   }
 
-  static Optional<String> warning(String option, Path directory, double most, double free) {
-    return unless(
-        most <= free,
-        "Warning: This may write up to %s, but the disk of %s has only %s free: use another disk"
-            + " (%s), or fewer --rounds or --agents.",
-        Figures.bytes(most),
-        directory,
-        Figures.bytes(free),
-        option);
+  static Optional<Diagnostic> warning(String option, Path directory, double most, double free) {
+    return most <= free
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "low-disk-space",
+                "This may write up to %s, but the disk of %s has only %s free: use another disk"
+                    + " (%s), or fewer --rounds or --agents.",
+                Figures.bytes(most),
+                directory,
+                Figures.bytes(free),
+                option));
   }
 
   /** What a run writes if nothing is pruned. */

@@ -7,6 +7,7 @@ import io.coppice.agent.AgentRunner;
 import io.coppice.agent.DeviceLink;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.consent.ConsentPolicy;
@@ -216,9 +217,11 @@ public final class Federation implements AutoCloseable {
         agent.join();
       }
       if (view.shortenedUpdates() > 0) {
-        out.printf(
-            "Warning: %s had fewer training steps, to meet the deadline. A longer agents.deadline avoids that.%n",
-            Figures.count(view.shortenedUpdates(), "update"));
+        out.println(
+            Diagnostic.warning(
+                "shortened-updates",
+                "%s had fewer training steps, to meet the deadline. A longer agents.deadline avoids that.",
+                Figures.count(view.shortenedUpdates(), "update")));
       }
     } finally {
       Thread.interrupted(); // otherwise nobody would wait for the agents

@@ -1,6 +1,7 @@
 package io.coppice.experiments.federation;
 
 import io.coppice.agent.DeviceLink;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.WholeFile;
 import io.coppice.embedded.EmbeddedCluster;
@@ -80,7 +81,7 @@ public final class LocalData {
   /** The same with noise. The proposal is from the operator's rows until the answer is there. */
   private Optional<DataSpec> question = Optional.empty();
 
-  private final List<String> notes;
+  private final List<Diagnostic> notes;
 
   /** Settings that follow from the data, unless somebody gives them. */
   private List<Choice> choices;
@@ -109,8 +110,9 @@ public final class LocalData {
       proposal = new Proposal(known, List.of());
       question = NoiseDefaults.question(draft, own, proposal.spec(), _ -> {});
       notes.add(
-          "As in a coalition, only %,d rows%s stand for the operator's table."
-              .formatted(own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
+          Diagnostic.info(
+              "As in a coalition, only %,d rows%s stand for the operator's table.",
+              own.size(), trainBySite().isEmpty() ? "" : " of the largest site"));
     }
   }
 
@@ -152,7 +154,7 @@ public final class LocalData {
       notes.addAll(proposal.notes());
       query = Optional.of(asked);
     } catch (DataFormatException e) {
-      notes.add(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS);
+      notes.add(Diagnostic.info(e.getMessage() + " " + DataDefaults.WITHOUT_STATISTICS));
     }
   }
 
@@ -177,7 +179,7 @@ public final class LocalData {
    * @return what the demo would say about the data
    * @throws UserError if the demo would stop
    */
-  public static List<String> rehearse(Path path, Datasets.Parts parts, RunDraft draft) {
+  public static List<Diagnostic> rehearse(Path path, Datasets.Parts parts, RunDraft draft) {
     LocalData data =
         new LocalData(new Options(path, 1, Optional.empty(), Optional.empty()), draft, () -> parts);
     TrainingRun run = data.suit(draft).complete().build();
@@ -244,9 +246,10 @@ public final class LocalData {
               name ->
                   "The sites %s count as one, because a private run needs %d photos of each."
                       .formatted(name, least))
+          .map(Diagnostic::info)
           .forEach(notes::add);
     }
-    suit(draft).aboutNetwork().ifPresent(notes::add);
+    suit(draft).aboutNetwork().map(Diagnostic::info).ifPresent(notes::add);
   }
 
   private static int samples(Datasets.Parts parts) {
@@ -268,16 +271,16 @@ public final class LocalData {
   }
 
   /** What a person should know about the data in a run, in sentences. */
-  public List<String> notes(TrainingRun run) {
+  public List<Diagnostic> notes(TrainingRun run) {
     // A small held-out part differs by chance, which is no reason to doubt its units.
-    Stream<String> fitted =
+    Stream<Diagnostic> fitted =
         isHeldOut ? Stream.empty() : RunDefinition.of(run, 0).preprocess(test).notes().stream();
     return Notes.ordered(
         Stream.concat(
             Stream.concat(notes.stream(), sites.notes(run).stream()),
             fitted
                 .filter(note -> !test.notes().contains(note))
-                .map(note -> Notes.about("Test data", note))));
+                .map(note -> note.about("Test data"))));
   }
 
   /** Settings that nobody gave and that follow from the data. */

@@ -1,5 +1,6 @@
 package io.coppice.experiments.federation;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Notes;
@@ -38,12 +39,13 @@ record Sites(Map<String, int[]> samples) {
             new Choice("training.weights", "samples", "tiny sites: " + DataSpec.listed(tiny)));
   }
 
-  List<String> notes(TrainingRun run) {
+  List<Diagnostic> notes(TrainingRun run) {
     int agents = run.getParticipation().getExpectedAgents();
     Notes notes = new Notes();
-    notes.addIf(
+    notes.warnIf(
         agents < samples.size(),
-        "Warning: %d sites share %d agents. For one agent each, add --agents %1$d.",
+        "sites-share-agents",
+        "%d sites share %d agents. For one agent each, add --agents %1$d.",
         samples.size(),
         agents);
     return notes.list();

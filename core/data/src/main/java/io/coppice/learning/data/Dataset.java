@@ -3,6 +3,7 @@ package io.coppice.learning.data;
 import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -45,7 +46,7 @@ public final class Dataset {
   /** Indices of this view's images. Null for all images. */
   private final int[] view;
 
-  private final List<String> notes;
+  private final List<Diagnostic> notes;
 
   /**
    * The size of a data set's images, and its number of classes.
@@ -88,7 +89,7 @@ public final class Dataset {
       Labels labels,
       SampleGroups people,
       int[] view,
-      List<String> notes) {
+      List<Diagnostic> notes) {
     this.people = people;
     this.shape = shape;
     this.samples = samples;
@@ -270,7 +271,7 @@ public final class Dataset {
   }
 
   /** What a person should know about how these samples are divided and tested. */
-  public List<String> notesOnDividing(Dataset test) {
+  public List<Diagnostic> notesOnDividing(Dataset test) {
     return people.notes(test.people);
   }
 
@@ -352,13 +353,13 @@ public final class Dataset {
   }
 
   /** What a person should know about these data, such as what was left out. */
-  public List<String> notes() {
+  public List<Diagnostic> notes() {
     return notes;
   }
 
   /** The same data with further notes. */
-  public Dataset noting(List<String> more) {
-    List<String> all = Stream.concat(notes.stream(), more.stream()).toList();
+  public Dataset noting(List<Diagnostic> more) {
+    List<Diagnostic> all = Stream.concat(notes.stream(), more.stream()).toList();
     return new Dataset(shape, samples, labels, people, view, all);
   }
 
@@ -546,7 +547,7 @@ public final class Dataset {
         shaped
             .with(shaped.samples, Labels.usableIn(spec, labels.ids().length, names))
             .prepare(spec);
-    List<String> told =
+    List<Diagnostic> told =
         all.labelled().counting(all, ", because they have no label that the run knows.").notes;
     return new Dataset(all.shape, all.samples, all.labels, people, view, told);
   }
@@ -578,8 +579,13 @@ public final class Dataset {
 
   /** Says how many of all samples these lack, and why. */
   Dataset counting(Dataset all, String reason) {
-    String note =
-        format("Warning: Skipped %,d of %,d samples%s", all.size() - size(), all.size(), reason);
+    Diagnostic note =
+        Diagnostic.warning(
+            "skipped-samples",
+            "Skipped %,d of %,d samples%s",
+            all.size() - size(),
+            all.size(),
+            reason);
     return size() == all.size() ? this : noting(List.of(note));
   }
 

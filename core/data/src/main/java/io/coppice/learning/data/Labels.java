@@ -267,9 +267,12 @@ public record Labels(
     if (classes.size() > MAX_FEW_CLASSES && classes.stream().allMatch(Labels::isWhole)) {
       Target scale = Moments.target(classes.stream().mapToDouble(Double::parseDouble).toArray());
       notes.warn(
+          "numbers-as-classes",
           "The labels are %,d different numbers, and each is treated as a class. If they are"
               + " measurements, add --set data.target.mean=%s --set data.target.deviation=%s",
-          classes.size(), Notation.plain(scale.mean()), Notation.plain(scale.deviation()));
+          classes.size(),
+          Notation.plain(scale.mean()),
+          Notation.plain(scale.deviation()));
     }
   }
 
@@ -281,6 +284,7 @@ public record Labels(
       long known = parts(name).stream().filter(all::contains).count();
       if (known > 1 || name.contains("|")) {
         notes.warn(
+            "multiple-labels",
             "The label seems to hold several classes, as in '%s'. Coppice learns one class per"
                 + " sample, so each combination becomes a class. Make a label column for one of them.",
             name);

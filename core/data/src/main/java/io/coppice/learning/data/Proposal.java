@@ -1,5 +1,6 @@
 package io.coppice.learning.data;
 
+import io.coppice.common.Diagnostic;
 import java.util.Arrays;
 import java.util.List;
 
@@ -8,7 +9,7 @@ import java.util.List;
  *
  * @param notes what a person should know before using it, in sentences
  */
-public record Proposal(DataSpec spec, List<String> notes) {
+public record Proposal(DataSpec spec, List<Diagnostic> notes) {
 
   static Proposal of(Dataset data) {
     Notes notes = new Notes();
@@ -22,6 +23,7 @@ public record Proposal(DataSpec spec, List<String> notes) {
     List<String> rare = List.copyOf(data.labelled().rareClasses());
     notes.warnIf(
         !rare.isEmpty() && data.size() >= RareValueSuppression.MIN_COUNTED,
+        "class-name-revealed",
         "Fewer than five people have class %s. A run's definition reveals its name, but reports"
             + " five samples.",
         DataSpec.listed(rare));

@@ -2,6 +2,7 @@ package io.coppice.learning.data;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashSet;
@@ -192,7 +193,8 @@ public final class RareValueSuppression {
     return data.with(
             new Samples.Clamped(data.samples(), bounds.subList(0, inputs)),
             data.target().isPresent() ? data.labels().clamped(bounds.getLast()) : data.labels())
-        .noting(List.of(format("%,d values in %,d samples %s.", changed, data.size(), note)));
+        .noting(
+            List.of(Diagnostic.info("%,d values in %,d samples %s.", changed, data.size(), note)));
   }
 
   private static void read(Dataset data, int sample, float[] values) {

@@ -1,5 +1,6 @@
 package io.coppice.learning.data;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.random.SplitMix64;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -179,6 +180,7 @@ public class SampleGroups {
     Arrays.setAll(joined, i -> root(joined, i));
     if (largest(joined) > Math.max(Math.max(2, largest(groups)), size / leastGroups)) {
       notes.warn(
+          "group-too-large",
           "%s cannot be kept together, because one group would hold over a tenth of the samples. So"
               + " scores may be too good, unless you provide separate test data.",
           what);
@@ -205,7 +207,7 @@ public class SampleGroups {
   }
 
   /** How the samples are divided, and what separate test data has in common with them. */
-  List<String> notes(SampleGroups test) {
+  List<Diagnostic> notes(SampleGroups test) {
     groups();
     Notes all = new Notes();
     notes.list().forEach(all::add);
@@ -222,14 +224,17 @@ public class SampleGroups {
               .filter(i -> seen.contains(test.content(i)) || seen.contains(name.applyAsLong(i)))
               .count();
       boolean matters = 100 * count >= test.size;
-      all.addIf(
-          count > 0,
-          "%s%,d of %,d test samples%s also occur in the training data%s.",
-          matters ? Notes.WARNING : "",
-          count,
-          test.size,
-          theirs.map(names -> ", or their " + names.title() + ",").orElse(""),
-          matters ? ", so scores may be too good" : "");
+      if (count > 0) {
+        all.add(
+            Diagnostic.warningOrInfo(
+                matters,
+                "test-overlap",
+                "%,d of %,d test samples%s also occur in the training data%s.",
+                count,
+                test.size,
+                theirs.map(names -> ", or their " + names.title() + ",").orElse(""),
+                matters ? ", so scores may be too good" : ""));
+      }
       if (clips.isPresent() && test.clips.isPresent()) {
         Set<Long> trained =
             IntStream.range(0, size).mapToObj(clips.get()::name).collect(Collectors.toSet());
@@ -240,6 +245,7 @@ public class SampleGroups {
                 .count();
         all.warnIf(
             frames > 0,
+            "test-frames-overlap",
             "%,d of %,d test images are frames of clips in the training data, so scores may be too good.",
             frames,
             test.size);

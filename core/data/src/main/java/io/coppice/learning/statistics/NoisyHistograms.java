@@ -182,6 +182,7 @@ public final class NoisyHistograms {
     double unknown = counts[length() - 1];
     notes.warnIf(
         unknown > 4 * spread,
+        "unknown-classes",
         "About %,.0f people have no label, or a class that --data lacks, so training skips them.",
         unknown);
     DataSpec spec = asked.withColumns(found);
@@ -224,6 +225,7 @@ public final class NoisyHistograms {
             .toList();
     notes.warnIf(
         !rare.isEmpty(),
+        "class-below-noise",
         "Fewer than about %,.0f people have class %s, so the privacy noise may keep the model"
             + " from learning it.",
         learnable,

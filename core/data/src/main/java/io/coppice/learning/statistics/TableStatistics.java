@@ -1,5 +1,6 @@
 package io.coppice.learning.statistics;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
@@ -38,14 +39,16 @@ public record TableStatistics(
   }
 
   /** What the figures of some columns leave out, in sentences. */
-  public List<String> caveats() {
+  public List<Diagnostic> caveats() {
     Notes notes = new Notes();
     notes.warnIf(
         !unread.isEmpty(),
+        "agent-lacks-columns",
         "An agent lacks or does not read %s, so its rows are counted as missing there.",
         DataSpec.listed(unread));
     notes.warnIf(
         !overflowed.isEmpty(),
+        "too-many-categories",
         "There are too many categories in %s, so only each agent's most frequent ones are shown.",
         DataSpec.listed(overflowed));
     return notes.list();
@@ -81,11 +84,12 @@ public record TableStatistics(
       throw new DataFormatException(
           "%s",
           ("The statistics found no column whose values differ between groups of five people. "
-                  + String.join(" ", caveats()).replace(Notes.WARNING, ""))
+                  + Notes.paragraph(caveats()))
               .strip());
     }
     notes.warnIf(
         !reasons.isEmpty(),
+        "unusable-in-statistics",
         "The statistics show that these columns cannot be used for training: %s.",
         DataSpec.listed(reasons));
     notes.addIf(
@@ -148,6 +152,7 @@ public record TableStatistics(
     rare.forEach(name -> counts.put(name, each));
     notes.warnIf(
         !rare.isEmpty(),
+        "class-not-counted",
         "Class %s is too rare at each agent to appear in the statistics, so %,d rows are assumed.",
         DataSpec.listed(rare),
         each);

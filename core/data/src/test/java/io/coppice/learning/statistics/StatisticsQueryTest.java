@@ -3,6 +3,7 @@ package io.coppice.learning.statistics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
@@ -263,6 +264,7 @@ class StatisticsQueryTest {
     assertThat(diagnosis.counts()).containsEntry("flu", 405L).hasSizeGreaterThan(140);
     assertThat(diagnosis.missing()).isEqualTo(50);
     assertThat(found.proposal().notes())
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: There are too many categories in diagnosis"));
     assertThat(statistics(sites[0], sites[1]).caveats()).isEmpty();
   }
@@ -289,8 +291,8 @@ class StatisticsQueryTest {
         .contains("reads only 0");
     assertThat(ValueGroup.leftOut(second, asked, true))
         .satisfiesExactly(
-            absent -> assertThat(absent).contains("You lack", "'missing: [work]'"),
-            unread -> assertThat(unread).contains("not used here", "date_of_death"));
+            absent -> assertThat(absent.text()).contains("You lack", "'missing: [work]'"),
+            unread -> assertThat(unread.text()).contains("not used here", "date_of_death"));
 
     TableStatistics found = statistics(first, second);
     assertThat(found.columns()).extracting(Distribution::missing).containsExactly(0L, 200L, 100L);

@@ -314,7 +314,7 @@ class RunViewTest {
       take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new SumSkipped(round)));
     }
 
-    assertThat(Assessment.of(view).line().orElseThrow())
+    assertThat(Assessment.of(view).diagnostic().orElseThrow().toString())
         .startsWith("Warning: Skipped 1 sum with a far too large norm (round 1)");
   }
 
@@ -361,13 +361,13 @@ class RunViewTest {
         .as("round 1 was cut after its test")
         .map(RoundProgress::round)
         .contains(2);
-    assertThat(Assessment.of(close).line()).isEmpty();
+    assertThat(Assessment.of(close).diagnostic()).isEmpty();
     assertThat(close.isChosenByScore(2)).isTrue();
     assertThat(close.isChosenByScore(3)).isFalse();
 
     RunView harmed = cut(right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
     assertThat(harmed.bestRound()).map(RoundProgress::round).contains(0);
-    assertThat(Assessment.of(harmed).line().orElseThrow())
+    assertThat(Assessment.of(harmed).diagnostic().orElseThrow().toString())
         .startsWith(
             "Warning: The model has not recovered from pruning: accuracy from 0.9300 to 0.8000")
         .contains("the larger one after round 0", "pruning.target-cost above 0.25");

@@ -1,5 +1,6 @@
 package io.coppice.run.model;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.Values;
 import io.coppice.schemas.LocalTraining;
@@ -40,7 +41,7 @@ final class LengthLimit {
    */
   private double reference;
 
-  private Optional<String> warning = Optional.empty();
+  private Optional<Diagnostic> warning = Optional.empty();
 
   LengthLimit(RunDefinition run) {
     this.run = run;
@@ -78,13 +79,16 @@ final class LengthLimit {
     } else if (warning.isEmpty() && length > SUSPICIOUS_GROWTH * reference) {
       warning =
           Optional.of(
-              "The sum of round %d is %d times as long as the first ones: somebody may send wrong updates."
-                  .formatted(round, Math.round(length / reference)));
+              Diagnostic.warning(
+                  "growing-sums",
+                  "The sum of round %d is %d times as long as the first ones: somebody may send wrong updates.",
+                  round,
+                  Math.round(length / reference)));
     }
   }
 
   /** Names the first sum that counted although it was far longer than those at the start. */
-  Optional<String> warning() {
+  Optional<Diagnostic> warning() {
     return warning;
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.run.model;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.LogTensors;
@@ -148,7 +149,7 @@ public final class ModelFold {
   }
 
   /** A sentence if the sums have grown suspiciously since the fold began, without being skipped. */
-  public Optional<String> growingSums() {
+  public Optional<Diagnostic> growingSums() {
     return limit.warning();
   }
 

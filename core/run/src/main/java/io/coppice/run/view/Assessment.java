@@ -2,13 +2,16 @@ package io.coppice.run.view;
 
 import static io.coppice.common.Preconditions.unless;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.Images;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.PruningPolicy;
+import java.io.PrintWriter;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -185,8 +188,19 @@ public record Assessment(Level level, String text) {
     return level.compareTo(Level.SKIPPED) >= 0;
   }
 
-  /** The text as a line for a terminal, if there is any. */
-  public Optional<String> line() {
-    return text.isEmpty() ? Optional.empty() : Optional.of((isWarning() ? "Warning: " : "") + text);
+  /** The text, if there is any, with the level as the code of a warning. */
+  public Optional<Diagnostic> diagnostic() {
+    String code = "run-" + level.name().toLowerCase(Locale.ROOT);
+    return text.isEmpty()
+        ? Optional.empty()
+        : Optional.of(Diagnostic.warningOrInfo(isWarning(), code, text));
+  }
+
+  /** Prints the text, if there is any. A note gets a paragraph of its own. */
+  public void print(PrintWriter out) {
+    if (!text.isEmpty() && !isWarning()) {
+      out.println();
+    }
+    diagnostic().ifPresent(out::println);
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.run.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.run.RunDefinition;
@@ -241,7 +242,10 @@ class ModelFoldTest {
           .forEach(fold::onAggregate);
     }
 
-    assertThat(fold.growingSums().map(text -> text.replaceAll("The sum of | as long.*", "")))
+    assertThat(
+            fold.growingSums()
+                .map(Diagnostic::text)
+                .map(text -> text.replaceAll("The sum of | as long.*", "")))
         .isEqualTo(Optional.ofNullable(warning));
   }
 

@@ -1,6 +1,7 @@
 package io.coppice.partner.card;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.common.Resources;
@@ -28,7 +29,7 @@ final class CardPage {
   /** The name of the predicted number, with its unit. */
   private String target;
 
-  String of(JsonNode card, String summary, List<String> warnings) {
+  String of(JsonNode card, String summary, List<Diagnostic> warnings) {
     JsonNode data = card.path("data");
     JsonNode columns = data.path("columns");
     target =

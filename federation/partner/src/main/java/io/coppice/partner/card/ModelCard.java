@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.learning.data.DataFormatException;
@@ -45,6 +46,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -121,9 +123,11 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     if (assessment.level() == Assessment.Level.USELESS
         || assessment.level() == Assessment.Level.OVERPRUNED
         || (assessment.isWarning() && !isBest)) {
-      card.warn(assessment.text());
+      card.warn(assessment.diagnostic().orElseThrow());
     } else if (verdict.isEmpty()) {
-      card.warn("This model was not evaluated on test data during its run.");
+      card.warn(
+          Diagnostic.warning(
+              "untested-model", "This model was not evaluated on test data during its run."));
     } else {
       json.put("assessment", assessment.text());
     }
@@ -171,10 +175,15 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       }
       return of(OnnxFile.read(file))
           .warn(
-              "The card file belongs to another model, so this model's age and accuracy are unknown.");
+              Diagnostic.warning(
+                  "foreign-card",
+                  "The card file belongs to another model, so this model's age and accuracy are unknown."));
     } catch (IOException e) {
       return of(OnnxFile.read(file))
-          .warn("The model came without a readable card, so its age and accuracy are unknown.");
+          .warn(
+              Diagnostic.warning(
+                  "no-card",
+                  "The model came without a readable card, so its age and accuracy are unknown."));
     }
   }
 
@@ -204,8 +213,9 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     return Digests.sha256(Files.readAllBytes(file));
   }
 
-  public ModelCard warn(String sentence) {
-    json.withArray("warnings").add(sentence);
+  public ModelCard warn(Diagnostic warning) {
+    json.withArray("warnings").add(warning.text());
+    json.withArray("warningCodes").add(warning.code());
     return this;
   }
 
@@ -216,7 +226,9 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
 
   /** Says why nobody should rely on the model. Each prediction repeats that. */
   public ModelCard unverified(String why) {
-    return verified("NOT verified: " + why).warn("The model's origin is NOT verified: " + why);
+    return verified("NOT verified: " + why)
+        .warn(
+            Diagnostic.warning("unverified-origin", "The model's origin is NOT verified: " + why));
   }
 
   /** Says in a sentence who has checked the model. */
@@ -354,15 +366,20 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   /** What speaks against the model. */
-  public List<String> warnings() {
+  public List<Diagnostic> warnings() {
     return Stream.concat(
-            json.path("warnings").valueStream().map(text -> "Warning: " + text.asText()),
+            IntStream.range(0, json.path("warnings").size())
+                .mapToObj(
+                    i ->
+                        Diagnostic.warning(
+                            json.path("warningCodes").path(i).asText("model-card"),
+                            json.get("warnings").get(i).asText())),
             rareClasses().stream())
         .toList();
   }
 
   /** Warnings about rare classes that are seldom the answer, unless a threshold is set. */
-  public List<String> rareClasses() {
+  public List<Diagnostic> rareClasses() {
     if (json.has("thresholds")) {
       return List.of();
     }
@@ -371,31 +388,35 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     }
     int rarest = model.offsets().indexOf(Collections.max(model.offsets()));
     return List.of(
-        "Warning: The model's card is from an earlier version, whose answers favoured rare classes. Now the most probable class is the answer. To find as many as before, add this to 'coppice predict': %s"
-            .formatted(
-                Results.option(
-                    model.data().classes().get(rarest),
-                    Results.threshold(model, List.of(), rarest))));
+        Diagnostic.warning(
+            "old-card",
+            "The model's card is from an earlier version, whose answers favoured rare classes. Now the most probable class is the answer. To find as many as before, add this to 'coppice predict': %s",
+            Results.option(
+                model.data().classes().get(rarest), Results.threshold(model, List.of(), rarest))));
   }
 
   /** What to tell somebody who uses the model at this time. */
-  public List<String> notes(Instant now) {
-    List<String> notes = new ArrayList<>(List.of(summary()));
+  public List<Diagnostic> notes(Instant now) {
+    List<Diagnostic> notes = new ArrayList<>(List.of(Diagnostic.info(summary())));
     if (accuracy().isPresent() && test().path("samples").asInt() < FEW) {
       notes.add(
-          "There were too few test samples to check whether its probabilities are calibrated.");
+          Diagnostic.info(
+              "There were too few test samples to check whether its probabilities are calibrated."));
     }
     json.path("thresholds")
         .forEachEntry(
             (name, p) ->
-                notes.add("Class %s is the answer from a probability of %s.".formatted(name, p)));
+                notes.add(
+                    Diagnostic.info("Class %s is the answer from a probability of %s.", name, p)));
     notes.addAll(warnings());
     Duration age =
         Duration.between(Instant.parse(json.path("trained").asText(now.toString())), now);
     if (age.compareTo(OLD) > 0) {
       notes.add(
-          "Warning: The model is %d days old; test it on recent data with labels."
-              .formatted(age.toDays()));
+          Diagnostic.warning(
+              "old-model",
+              "The model is %d days old; test it on recent data with labels.",
+              age.toDays()));
     }
     return notes;
   }

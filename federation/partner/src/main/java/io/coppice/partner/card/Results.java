@@ -2,6 +2,7 @@ package io.coppice.partner.card;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.learning.data.Dataset;
@@ -165,7 +166,7 @@ final class Results {
   }
 
   /** At most one warning, about the rare classes of which a test has missed most samples. */
-  static List<String> seldomAnswered(JsonNode test) {
+  static List<Diagnostic> seldomAnswered(JsonNode test) {
     List<String> recalls = new ArrayList<>();
     List<String> options = new ArrayList<>();
     for (JsonNode one : test.path("classes")) {
@@ -178,10 +179,11 @@ final class Results {
     return recalls.isEmpty()
         ? List.of()
         : List.of(
-            "Warning: The model finds only %s, because a rare class is seldom the most probable one. To find more, with more false alarms, add this to 'coppice predict': %s"
-                .formatted(
-                    Figures.list(recalls, MAX_RARE),
-                    String.join(" ", options.stream().limit(MAX_RARE).toList())));
+            Diagnostic.warning(
+                "low-recall",
+                "The model finds only %s, because a rare class is seldom the most probable one. To find more, with more false alarms, add this to 'coppice predict': %s",
+                Figures.list(recalls, MAX_RARE),
+                String.join(" ", options.stream().limit(MAX_RARE).toList())));
   }
 
   static String option(String name, double threshold) {

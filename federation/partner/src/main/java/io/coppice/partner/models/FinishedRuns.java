@@ -2,9 +2,9 @@ package io.coppice.partner.models;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.PartnerHome;
 import io.coppice.learning.data.DataFormatException;
-import io.coppice.learning.data.Notes;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -48,12 +48,12 @@ final class FinishedRuns {
 
   private final PartnerHome home;
   private final EventLog log;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
   private final Provenance provenance;
   private final ModelStore store;
   private boolean hasCheckedOldModels;
 
-  FinishedRuns(PartnerHome home, EventLog log, Consumer<String> say) {
+  FinishedRuns(PartnerHome home, EventLog log, Consumer<Diagnostic> say) {
     this.home = home;
     this.log = log;
     this.say = say;
@@ -138,14 +138,17 @@ final class FinishedRuns {
           run.isPresent() ? provenance.doubt(run.get()) : Optional.of("The log lacks its run.");
       card.json().put("definition", run.map(RunDefinition::digest).orElse(null));
       doubt.map(card::unverified).orElse(card).writeBeside(store.file(name));
-      store.updateSharedCopy().ifPresent(say);
+      store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
       doubt.ifPresent(
           why ->
               say.accept(
-                  "Warning: Your model %s is NOT verified: %s Choose one that you trust with 'coppice model use'."
-                      .formatted(name, why)));
+                  Diagnostic.warning(
+                      "unverified-origin",
+                      "Your model %s is NOT verified: %s Choose one that you trust with 'coppice model use'.",
+                      name,
+                      why)));
     } catch (IOException | DataFormatException e) {
-      say.accept("Model %s cannot be checked: %s".formatted(name, UserError.sentence(e)));
+      say.accept(Diagnostic.info("Model %s cannot be checked: %s", name, UserError.sentence(e)));
     }
   }
 
@@ -160,14 +163,16 @@ final class FinishedRuns {
     RunDefinition run = view.run();
     Assessment assessment = Assessment.of(view);
     int round = chooseRound(view);
-    assessment.line().ifPresent(line -> say.accept(Notes.about(run.id(), line)));
+    assessment.diagnostic().ifPresent(line -> say.accept(line.about(run.id())));
     // The model that a run began with must not return after its owner has gone back from it.
     if (assessment.level() == Assessment.Level.USELESS
         || !run.algorithm().predictsAfter(run, round)
         || (round < 0
             && (KnownNetwork.hasPublicStart(run.definition())
                 || store.bestOf(series).isPresent()))) {
-      say.accept("Run " + run.id() + " produced no better model, so nothing changes for you.");
+      say.accept(
+          Diagnostic.info(
+              "Run " + run.id() + " produced no better model, so nothing changes for you."));
       return true;
     }
     try {
@@ -177,13 +182,15 @@ final class FinishedRuns {
         return false; // its last mask may still come
       }
       say.accept(
-          "Run %s is NOT verified, so you do not get its model: %s"
-              .formatted(run.id(), e.getMessage()));
+          Diagnostic.info(
+              "Run %s is NOT verified, so you do not get its model: %s", run.id(), e.getMessage()));
     } catch (IllegalArgumentException e) {
-      say.accept("The model of %s cannot be used here: %s".formatted(run.id(), e.getMessage()));
+      say.accept(
+          Diagnostic.info("The model of %s cannot be used here: %s", run.id(), e.getMessage()));
     } catch (IOException | UnreadableLogException e) {
       say.accept(
-          "The model of %s cannot be stored yet: %s".formatted(run.id(), UserError.sentence(e)));
+          Diagnostic.info(
+              "The model of %s cannot be stored yet: %s", run.id(), UserError.sentence(e)));
       return false;
     }
     return true;
@@ -207,7 +214,7 @@ final class FinishedRuns {
     Lineage.Replay replay = provenance.replay(run, round);
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view);
     replay.growingSums().ifPresent(card::warn);
-    replay.growingSums().ifPresent(text -> say.accept("Warning: " + run.id() + ": " + text));
+    replay.growingSums().ifPresent(warning -> say.accept(warning.about(run.id())));
     try {
       Origin origin = provenance.trace(run);
       String sums =
@@ -220,8 +227,9 @@ final class FinishedRuns {
     } catch (Provenance.UnverifiedException e) {
       String name = store.add(claimedSeries, card.unverified(e.getMessage()));
       say.accept(
-          "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'."
-              .formatted(name, e.getMessage()));
+          Diagnostic.info(
+              "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'.",
+              name, e.getMessage()));
     }
   }
 }

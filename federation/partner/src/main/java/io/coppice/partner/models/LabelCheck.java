@@ -2,6 +2,7 @@ package io.coppice.partner.models;
 
 import static io.coppice.common.Preconditions.unless;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.table.MappingAdvice;
@@ -37,7 +38,7 @@ public final class LabelCheck {
   private static final double LOW_RECALL = 0.2;
   private static final double GOOD_RECALL = 0.7;
 
-  static final String WARNING = "Warning: Are your labels swapped?";
+  static final String SWAPPED = "swapped-labels";
 
   private LabelCheck() {}
 
@@ -50,7 +51,7 @@ public final class LabelCheck {
    * @return a warning for the owner; empty also if the run has no tested classifier, or classes are
    *     new
    */
-  public static Optional<String> doubt(
+  public static Optional<Diagnostic> doubt(
       EventLog log, RunView view, RunDefinition agreed, Dataset data) {
     RunDefinition run = view.run();
     Optional<ClassMetrics> common =
@@ -70,11 +71,12 @@ public final class LabelCheck {
               .evaluate(model.parameters(), model.mask(), fitted.subset(some(fitted.size())))
               .metrics();
       return doubt((ClassMetrics) own, common.get(), classes)
-          .map(what -> warning(run.id(), what) + remedy(TrainedModels.of(log, run, model), data));
+          .map(
+              what -> withRemedy(warning(run.id(), what), TrainedModels.of(log, run, model), data));
     } catch (IllegalArgumentException e) {
       return Optional.of(
-          "Your labels were not checked with the model of %s: %s"
-              .formatted(run.id(), e.getMessage()));
+          Diagnostic.info(
+              "Your labels were not checked with the model of %s: %s", run.id(), e.getMessage()));
     }
   }
 
@@ -83,7 +85,7 @@ public final class LabelCheck {
    *
    * @param own tests the model of that round on the owner's data
    */
-  public static Optional<String> doubt(
+  public static Optional<Diagnostic> doubt(
       EventLog log, EarlierRound from, Supplier<Optional<ClassMetrics>> own) {
     Optional<ClassMetrics> common =
         log.find(Optional.of(from.getRun()))
@@ -101,23 +103,27 @@ public final class LabelCheck {
         .map(what -> warning(from.getRun(), what));
   }
 
-  static String warning(String run, String what) {
-    return "%s The model of %s %s. Nobody else sees this warning.".formatted(WARNING, run, what);
+  static Diagnostic warning(String run, String what) {
+    return Diagnostic.warning(
+        SWAPPED,
+        "Are your labels swapped? The model of %s %s. Nobody else sees this warning.",
+        run,
+        what);
   }
 
   /** Among more than two classes, only the confusion matrix shows which ones are swapped. */
-  private static String remedy(TrainedModel model, Dataset data) {
+  private static Diagnostic withRemedy(Diagnostic warning, TrainedModel model, Dataset data) {
     Optional<List<Integer>> pair =
         model.data().classes().size() == 2
             ? Optional.of(List.of(0, 1))
             : new Predictions(model, data.subset(some(data.size()))).swappedLabels();
-    return pair.map(two -> remedy(model.data(), two, data)).orElse("");
+    return pair.map(two -> warning.withRemedy(remedy(model.data(), two, data))).orElse(warning);
   }
 
-  /** A sentence to append that says how to exchange two classes. */
+  /** Says how to exchange two classes. */
   static String remedy(DataSpec run, List<Integer> pair, Dataset data) {
     List<String> names = pair.stream().map(run.classes()::get).toList();
-    return " Check a few samples of %s and %s. If they are swapped, %s."
+    return "Check a few samples of %s and %s. If they are swapped, %s."
         .formatted(
             names.getFirst(),
             names.getLast(),

@@ -1,6 +1,7 @@
 package io.coppice.partner.models;
 
 import io.coppice.agent.SharedDevice;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.consent.DifferencingGuard;
 import io.coppice.consent.LocalDataSource;
@@ -46,7 +47,7 @@ public final class LocalBaseline {
   private final PartnerHome home;
   private final EventLog log;
   private final SharedDevice device;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
   private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
   private final FinishedRuns finished;
   private final AtomicBoolean hasRunEnded = new AtomicBoolean(true);
@@ -55,7 +56,8 @@ public final class LocalBaseline {
   private Instant lastLook = Instant.now();
   private Duration pause = FIRST_PAUSE;
 
-  public LocalBaseline(PartnerHome home, EventLog log, SharedDevice device, Consumer<String> say) {
+  public LocalBaseline(
+      PartnerHome home, EventLog log, SharedDevice device, Consumer<Diagnostic> say) {
     this.home = home;
     this.log = log;
     this.device = device;
@@ -147,18 +149,19 @@ public final class LocalBaseline {
     if (count > 0 && others.size() > 0) {
       TrainedModel model = TrainedModels.of(log, run, TrainedModels.best(log, view));
       say.accept(
-          "%s has %s on your %s, and %s on your earlier data."
-              .formatted(
-                  run.id(),
-                  new Predictions(model, fresh).score(),
-                  Figures.count(count, "new sample"),
-                  new Predictions(model, guard.used(data, true)).score()));
+          Diagnostic.info(
+              "%s has %s on your %s, and %s on your earlier data.",
+              run.id(),
+              new Predictions(model, fresh).score(),
+              Figures.count(count, "new sample"),
+              new Predictions(model, guard.used(data, true)).score()));
       TrainedModel alone =
           model.with(run.architecture(), Mask.full(run.layout()), alone(run, others));
       say.accept(
-          "A model trained only on your earlier data has "
-              + new Predictions(alone, fresh).score()
-              + " on the new samples.");
+          Diagnostic.info(
+              "A model trained only on your earlier data has "
+                  + new Predictions(alone, fresh).score()
+                  + " on the new samples."));
     }
   }
 
@@ -171,7 +174,8 @@ public final class LocalBaseline {
     try {
       return sum.map(own -> card.knowing(run, own, data.newest(), false)).orElse(card);
     } catch (IllegalArgumentException e) {
-      say.accept("The model of %s cannot answer 'unknown': %s".formatted(run.id(), e.getMessage()));
+      say.accept(
+          Diagnostic.info("The model of %s cannot answer 'unknown': %s", run.id(), e.getMessage()));
       return card;
     }
   }
@@ -179,15 +183,15 @@ public final class LocalBaseline {
   private void choose(RunView view, String series, ModelCard common, LocalDataSource data)
       throws IOException {
     RunDefinition run = view.run();
-    Optional<String> doubt =
+    Optional<Diagnostic> doubt =
         run.continuesFrom().isEmpty()
             ? LabelCheck.doubt(log, view, run, data.newest())
             : Optional.empty();
     doubt.ifPresent(say);
-    boolean isWarned = doubt.filter(line -> line.startsWith(LabelCheck.WARNING)).isPresent();
-    Consumer<String> once =
+    boolean isWarned = doubt.filter(line -> line.code().equals(LabelCheck.SWAPPED)).isPresent();
+    Consumer<Diagnostic> once =
         line -> {
-          if (!isWarned || !line.startsWith(LabelCheck.WARNING)) {
+          if (!isWarned || !line.code().equals(LabelCheck.SWAPPED)) {
             say.accept(line);
           }
         };
@@ -210,37 +214,41 @@ public final class LocalBaseline {
     try {
       found = Personalisation.of(run, common, initial, train, test, this::awaitIdle);
     } catch (IllegalArgumentException e) {
-      say.accept("Skipped personalisation of " + run.id() + ": " + e.getMessage());
+      say.accept(Diagnostic.info("Skipped personalisation of " + run.id() + ": " + e.getMessage()));
       return Optional.empty();
     }
     say.accept(
-        "%s, %s on %s: alone %s, together %s%s."
-            .formatted(
-                run.id(),
-                found.metric(),
-                Figures.count(found.tested(), found.isUnseen() ? "test sample" : "training sample"),
-                Personalisation.text(found.alone()),
-                Personalisation.text(found.together()),
-                found.needsEvidence() ? "" : ", adapted " + Personalisation.text(found.adapted())));
+        Diagnostic.info(
+            "%s, %s on %s: alone %s, together %s%s.",
+            run.id(),
+            found.metric(),
+            Figures.count(found.tested(), found.isUnseen() ? "test sample" : "training sample"),
+            Personalisation.text(found.alone()),
+            Personalisation.text(found.together()),
+            found.needsEvidence() ? "" : ", adapted " + Personalisation.text(found.adapted())));
     if (!found.isUnseen()) {
       say.accept(
-          "The common model was trained on these samples, so its score is too high."
-              + (found.needsEvidence() ? "" : " For a fair one, put a test.csv beside train.csv."));
+          Diagnostic.info(
+              "The common model was trained on these samples, so its score is too high."
+                  + (found.needsEvidence()
+                      ? ""
+                      : " For a fair one, put a test.csv beside train.csv.")));
     }
     say.accept(
-        "Against alone: %s. %s"
-            .formatted(
-                Personalisation.text(found.gain()),
-                found.needsEvidence()
-                    ? Personalisation.NEEDS_EVIDENCE
-                    : "Adapted against together: "
-                        + Personalisation.text(found.adaptationGain())
-                        + "."));
+        Diagnostic.info(
+            "Against alone: %s. %s",
+            Personalisation.text(found.gain()),
+            found.needsEvidence()
+                ? Personalisation.NEEDS_EVIDENCE
+                : "Adapted against together: "
+                    + Personalisation.text(found.adaptationGain())
+                    + "."));
     if (!found.keepsAdapted()
         && found.adaptationGain().filter(gain -> gain.low() > 0).isPresent()) {
       say.accept(
-          "You keep the common model, because that gain may not hold for other people or machines."
-              + " Test data of at least ten of them could show it.");
+          Diagnostic.info(
+              "You keep the common model, because that gain may not hold for other people or machines."
+                  + " Test data of at least ten of them could show it."));
     }
     return Optional.of(found.model()).filter(_ -> found.keepsAdapted());
   }

@@ -3,6 +3,7 @@ package io.coppice.partner.models;
 import static io.coppice.common.Preconditions.unless;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -25,7 +26,7 @@ import java.util.stream.Stream;
  * @param isUnseen whether they are test data
  */
 record ModelChoice(
-    ModelStore store, String series, Dataset own, boolean isUnseen, Consumer<String> say) {
+    ModelStore store, String series, Dataset own, boolean isUnseen, Consumer<Diagnostic> say) {
 
   /**
    * Training data favour a model that overfits. So only a larger loss on them overrules the run's
@@ -50,10 +51,11 @@ record ModelChoice(
     doubt.ifPresent(
         why ->
             say.accept(
-                "Skipped testing and personalising "
-                    + common.model().run()
-                    + " on your data, because "
-                    + why));
+                Diagnostic.info(
+                    "Skipped testing and personalising "
+                        + common.model().run()
+                        + " on your data, because "
+                        + why)));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
       test(common);
@@ -73,8 +75,9 @@ record ModelChoice(
     boolean waits = canCompare && !isUnseen && best.filter(store::isAdapted).isPresent();
     if (waits) {
       say.accept(
-          "%s is the new common model. Your adapted model stays current until personalisation has finished."
-              .formatted(store.file(name)));
+          Diagnostic.info(
+              "%s is the new common model. Your adapted model stays current until personalisation has finished.",
+              store.file(name)));
     } else {
       settle(name, "common", objection.or(() -> loss));
     }
@@ -106,11 +109,12 @@ record ModelChoice(
   private void settle(String name, String kind, Optional<String> objection) {
     Optional<String> best = store.bestOf(series);
     say.accept(
-        objection.isPresent() && best.isPresent()
-            ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
-                .formatted(best.get(), name, objection.get())
-            : promote(name, kind));
-    store.updateSharedCopy().ifPresent(say);
+        Diagnostic.info(
+            objection.isPresent() && best.isPresent()
+                ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
+                    .formatted(best.get(), name, objection.get())
+                : promote(name, kind)));
+    store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
   }
 
   /** Only tells of a failure: each retry would fetch, adapt and store the model once more. */
@@ -130,10 +134,11 @@ record ModelChoice(
       return true;
     } catch (DataFormatException e) {
       say.accept(
-          "Model "
-              + name
-              + " cannot be read, so it is left out of the comparison: "
-              + e.getMessage());
+          Diagnostic.info(
+              "Model "
+                  + name
+                  + " cannot be read, so it is left out of the comparison: "
+                  + e.getMessage()));
       return false;
     }
   }
@@ -148,7 +153,7 @@ record ModelChoice(
           two ->
               say.accept(
                   LabelCheck.warning(judge.run(), "mixes up two of your classes")
-                      + LabelCheck.remedy(judge.data(), two, own)));
+                      .withRemedy(LabelCheck.remedy(judge.data(), two, own))));
       return pair.map(
           two ->
               "your labels %s and %s look swapped."

@@ -1,5 +1,6 @@
 package io.coppice.partner.trainer;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.CohortHistory;
 import io.coppice.consent.PartnerHome;
 import io.coppice.run.RefusedException;
@@ -61,18 +62,20 @@ final class HashedCohorts {
   }
 
   /** The present samples that a private run without noise may use. */
-  int[] choose(Consumer<String> say) {
+  int[] choose(Consumer<Diagnostic> say) {
     BitSet chosen = history.choose(bits(IntStream.range(0, numbers.length)), SECRET);
     int waiting = numbers.length - chosen.cardinality();
     if (waiting > 0) {
       say.accept(
-          "%d of your %d samples wait until at least %d change at once, because comparing sums could otherwise reveal one."
-              .formatted(waiting, numbers.length, MIN));
+          Diagnostic.info(
+              "%d of your %d samples wait until at least %d change at once, because comparing sums could otherwise reveal one.",
+              waiting, numbers.length, MIN));
     } else if (2 * chosen.get(0, known).cardinality()
         < Math.min(numbers.length, last.cardinality())) {
       say.accept(
-          "Most of your samples count as new. If you have only scaled them differently, the really new ones cannot be found: change at least %d at once."
-              .formatted(MIN));
+          Diagnostic.info(
+              "Most of your samples count as new. If you have only scaled them differently, the really new ones cannot be found: change at least %d at once.",
+              MIN));
     }
     return IntStream.range(0, numbers.length).filter(i -> chosen.get(numbers[i])).toArray();
   }

@@ -2,6 +2,7 @@ package io.coppice.partner.trainer;
 
 import io.coppice.agent.AgentService;
 import io.coppice.audit.Violation;
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
@@ -52,14 +53,14 @@ public final class TrainerResult {
       TrainerWorkload workload,
       AgentService agent,
       KeeperService keeper,
-      Consumer<String> say) {}
+      Consumer<Diagnostic> say) {}
 
   private final Parts partner;
   private final EventLog log;
   private final Optional<String> wanted;
   private final BiConsumer<String, float[]> taker;
   private final Set<RunDefinition> givenUp = new HashSet<>();
-  private final Set<String> told = new HashSet<>();
+  private final Set<Diagnostic> told = new HashSet<>();
 
   private List<?> lookedAt = List.of();
   private long newsSeen = -1;
@@ -194,8 +195,10 @@ public final class TrainerResult {
         Assessment assessment = Assessment.of(view);
         if (assessment.isWarning()) {
           sayOnce(
-              "Warning about run %s, whose last model you get: %s"
-                  .formatted(run.id(), assessment.text()));
+              assessment
+                  .diagnostic()
+                  .orElseThrow()
+                  .about("Run " + run.id() + ", whose last model you get"));
         }
         take(run, view.lastClosedRound());
         return;
@@ -260,6 +263,10 @@ public final class TrainerResult {
   }
 
   private void sayOnce(String line) {
+    sayOnce(Diagnostic.info(line));
+  }
+
+  private void sayOnce(Diagnostic line) {
     if (told.add(line)) {
       partner.say.accept(line);
     }

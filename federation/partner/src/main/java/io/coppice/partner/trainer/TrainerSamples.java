@@ -2,6 +2,7 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.RunFacts;
@@ -27,7 +28,7 @@ final class TrainerSamples {
   private final Trainer trainer;
   private final PartnerHome home;
   private final ConsentPolicy consent;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
 
   private int count;
 
@@ -41,7 +42,7 @@ final class TrainerSamples {
       Trainer trainer,
       PartnerHome home,
       ConsentPolicy consent,
-      Consumer<String> say) {
+      Consumer<Diagnostic> say) {
     this.run = run;
     this.trainer = trainer;
     this.home = home;

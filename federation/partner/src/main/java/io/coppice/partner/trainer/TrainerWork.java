@@ -2,6 +2,7 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.pruning.LargestImportance;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalUpdate;
@@ -31,7 +32,7 @@ final class TrainerWork {
   private final RunDefinition run;
   private final Trainer trainer;
   private final TrainerSamples samples;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
   private final long weight;
 
   /** Since the last upload, in layout order; null if there is none. */
@@ -42,7 +43,7 @@ final class TrainerWork {
       Trainer trainer,
       TrainerSamples samples,
       int sampleCount,
-      Consumer<String> say) {
+      Consumer<Diagnostic> say) {
     this.run = run;
     this.trainer = trainer;
     this.samples = samples;
@@ -137,8 +138,11 @@ final class TrainerWork {
         "The trainer's sum is longer than clipped gradients can make it.");
     if (length == 0) { // only for the owner, because a refusal would depend on the samples
       say.accept(
-          "Warning: Your data added nothing to round %d of run %s: the trainer failed or returned a zero gradient for every sample."
-              .formatted(round.number() + 1, run.id()));
+          Diagnostic.warning(
+              "zero-gradient",
+              "Your data added nothing to round %d of run %s: the trainer failed or returned a zero gradient for every sample.",
+              round.number() + 1,
+              run.id()));
     }
     long[] active = IntStream.of(model.mask().activeIndexes()).mapToLong(i -> sum[i]).toArray();
     float[] delta =
@@ -195,8 +199,9 @@ final class TrainerWork {
         IntStream.range(0, delta.length).mapToDouble(i -> Math.abs(delta[i])).max().orElse(0);
     if (numbers.bytesPerValue() == Short.BYTES && largest > 0 && largest < numbers.unit()) {
       say.accept(
-          "Round %d: your changes are smaller than their rounding; ask the operator for a run with encoding.bits=0."
-              .formatted(round + 1));
+          Diagnostic.info(
+              "Round %d: your changes are smaller than their rounding; ask the operator for a run with encoding.bits=0.",
+              round + 1));
     }
     warnOfClipping(round, numbers.clipped(run, delta));
   }
@@ -204,8 +209,9 @@ final class TrainerWork {
   private void warnOfClipping(int round, long count) {
     if (count > 0) {
       say.accept(
-          "Round %d: %d changes were larger than privacy.range, and were clipped."
-              .formatted(round + 1, count));
+          Diagnostic.info(
+              "Round %d: %d changes were larger than privacy.range, and were clipped.",
+              round + 1, count));
     }
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.partner.trainer;
 
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.Workload;
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.LabelCheck;
 import io.coppice.run.Algorithm;
@@ -35,13 +36,13 @@ public final class TrainerWorkload implements Workload {
 
   private final Trainer trainer;
   private final PartnerHome home;
-  private final Consumer<String> say;
+  private final Consumer<Diagnostic> say;
   private final Set<RunDefinition> joined = ConcurrentHashMap.newKeySet();
 
   /** Fair, so that runs take turns. */
   private final ReentrantLock turns = new ReentrantLock(true);
 
-  public TrainerWorkload(Trainer trainer, PartnerHome home, Consumer<String> say) {
+  public TrainerWorkload(Trainer trainer, PartnerHome home, Consumer<Diagnostic> say) {
     this.trainer = trainer;
     this.home = home;
     this.say = say;
@@ -70,12 +71,12 @@ public final class TrainerWorkload implements Workload {
     TrainerSamples samples = new TrainerSamples(run, trainer, home, agent.consent(), say);
     int count = inTurn(run, samples::refresh);
     if (!run.isPrivate()) {
-      say.accept("Run " + run.id() + " is open: everybody can read your updates.");
+      say.accept(Diagnostic.info("Run " + run.id() + " is open: everybody can read your updates."));
     } else if (run.hasDifferentialPrivacy()) {
       say.accept(
-          "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less."
-              .formatted(
-                  run.id(), String.join(" ", PrivacyGuarantee.of(run, log::runs).promise())));
+          Diagnostic.info(
+              "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less.",
+              run.id(), String.join(" ", PrivacyGuarantee.of(run, log::runs).promise())));
     }
     joined.add(run);
     return new Session(log, run, count, new TrainerWork(run, trainer, samples, count, say));
@@ -167,8 +168,9 @@ public final class TrainerWorkload implements Workload {
             .ifPresent(say);
       } catch (RefusedException e) { // it must not show to others
         say.accept(
-            "Your labels were not checked with the model of %s: %s"
-                .formatted(from.getRun(), e.getMessage()));
+            Diagnostic.info(
+                "Your labels were not checked with the model of %s: %s",
+                from.getRun(), e.getMessage()));
       }
     }
 

@@ -1,6 +1,7 @@
 package io.coppice.partner.trainer;
 
 import io.coppice.audit.Lineage;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.RunDefinition;
@@ -18,17 +19,18 @@ public final class VerifiedWeights {
    * @throws Violation if a record is wrong or missing
    */
   public static float[] of(
-      Provenance provenance, RunDefinition run, int round, Consumer<String> say)
+      Provenance provenance, RunDefinition run, int round, Consumer<Diagnostic> say)
       throws InterruptedException {
     if (run.isPrivate()) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
     } else {
       say.accept(
-          "Run %s is open, so you rely on the operator for who has trained its weights."
-              .formatted(run.id()));
+          Diagnostic.info(
+              "Run %s is open, so you rely on the operator for who has trained its weights.",
+              run.id()));
     }
     Lineage.Replay replay = provenance.replay(run, round);
-    replay.growingSums().ifPresent(text -> say.accept("Warning: Run " + run.id() + ": " + text));
+    replay.growingSums().ifPresent(warning -> say.accept(warning.about("Run " + run.id())));
     return replay.model().mask().appliedTo(replay.model().parameters());
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -99,6 +100,7 @@ class ModelCardTest {
 
     assertThat(card.testOn(data, true)).startsWith("accuracy 0.9200");
     assertThat(card.warnings())
+        .map(Diagnostic::toString)
         .singleElement(STRING)
         .contains("only 0 % of class <script>")
         .endsWith("--threshold '<script>'=0.25");
@@ -121,7 +123,7 @@ class ModelCardTest {
 
   @Test
   void warningsComeBeforeScoresAndTestsBeforeTrainingData() throws IOException {
-    ModelCard card = card(1).warn("It is bad.");
+    ModelCard card = card(1).warn(Diagnostic.warning("bad", "It is bad."));
     Path rows = Files.writeString(directory.resolve("own.csv"), "x,label\n1,<script>\n-3,well\n");
     card.testOn(Datasets.open(rows, Split.TEST), false);
     card.json().set("public", card.json().get("own").deepCopy());
@@ -155,6 +157,7 @@ class ModelCardTest {
     card.write(file);
 
     assertThat(ModelCard.read(file).warnings())
+        .map(Diagnostic::toString)
         .singleElement(STRING)
         .contains("earlier version")
         .endsWith("=0.25");
@@ -168,9 +171,11 @@ class ModelCardTest {
     card.write(file);
     Instant late = Instant.EPOCH.plus(Duration.ofDays(200));
     assertThat(ModelCard.read(file).notes(Instant.EPOCH.plus(Duration.ofDays(60)))).hasSize(1);
-    assertThat(ModelCard.read(file).notes(late).getLast()).contains("200 days old");
+    assertThat(ModelCard.read(file).notes(late).getLast()).asString().contains("200 days old");
 
     OnnxFile.write(card(2).model(), "0", file);
-    assertThat(ModelCard.read(file).notes(late).getLast()).contains("belongs to another model");
+    assertThat(ModelCard.read(file).notes(late).getLast())
+        .asString()
+        .contains("belongs to another model");
   }
 }

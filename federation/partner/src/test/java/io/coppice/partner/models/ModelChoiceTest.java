@@ -89,7 +89,11 @@ class ModelChoiceTest {
                 .mapToObj(x -> x + "," + labels.apply(x))
                 .collect(Collectors.joining("\n", "x,label\n", "\n")));
     return new ModelChoice(
-        store(), series, Datasets.open(file, Split.TEST), hasTestData, told::add);
+        store(),
+        series,
+        Datasets.open(file, Split.TEST),
+        hasTestData,
+        note -> told.add(note.toString()));
   }
 
   @Test

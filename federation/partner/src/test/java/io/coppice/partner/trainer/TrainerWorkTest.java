@@ -91,7 +91,8 @@ class TrainerWorkTest {
     assertThat(used(0, 101)).hasSize(100);
     assertThat(used(0, 301)).hasSize(300);
     trainer.samples[300] = 7;
-    assertThat(new HashedCohorts(home(), trainer.samples).choose(said::add)).hasSize(300);
+    assertThat(new HashedCohorts(home(), trainer.samples).choose(note -> said.add(note.toString())))
+        .hasSize(300);
 
     Files.writeString(file, "nonsense\n");
     assertThatThrownBy(() -> used(0, 100)).hasMessageContaining("samples-python is damaged");
@@ -226,10 +227,11 @@ class TrainerWorkTest {
   private float[] work(TrainingRun definition, Trainer own, int round) {
     RunDefinition run = new RunDefinition(definition, 0, new AtomicReference<>(), LAYOUT);
     TrainerSamples samples =
-        new TrainerSamples(run, own, home(), new ConsentPolicy(home()), said::add);
+        new TrainerSamples(
+            run, own, home(), new ConsentPolicy(home()), note -> said.add(note.toString()));
     RunModel model =
         new RunModel(round - 1, new MaskPublished(), Mask.full(LAYOUT), new float[] {10, -20, 7});
-    return new TrainerWork(run, own, samples, samples.refresh(), said::add)
+    return new TrainerWork(run, own, samples, samples.refresh(), note -> said.add(note.toString()))
         .compute(model)
         .values()
         .floats();

@@ -2,13 +2,13 @@ package io.coppice.learning.data.array;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Notation;
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.Samples;
 import io.coppice.learning.data.image.Images;
 import java.nio.file.Path;
@@ -64,10 +64,12 @@ public final class NumpyReader {
     List<String> others = new ArrayList<>(arrays.names());
     others.removeAll(named(arrays, train, kinds));
     others.removeAll(named(arrays, TEST, kinds));
-    List<String> notes =
+    List<Diagnostic> notes =
         others.isEmpty()
             ? List.of()
-            : List.of(Notes.WARNING + "Skipped these arrays: " + DataSpec.listed(others) + ".");
+            : List.of(
+                Diagnostic.warning(
+                    "skipped-arrays", "Skipped these arrays: " + DataSpec.listed(others) + "."));
     return new DataSource(
         () -> read(arrays, train).noting(notes),
         named(arrays, TEST, kinds).isEmpty()

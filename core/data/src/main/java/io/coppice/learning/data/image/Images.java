@@ -2,6 +2,7 @@ package io.coppice.learning.data.image;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.DataFormatException;
@@ -170,7 +171,8 @@ public final class Images implements Samples {
     checkSize(samples.size(), 3 * size.height() * size.width());
     List<Result> results = samples.parallelStream().map(sample -> Result.of(sample, size)).toList();
     List<Result> good = results.stream().filter(result -> result.image.isPresent()).toList();
-    List<String> notes = good.size() < results.size() ? List.of(leftOut(results, good)) : List.of();
+    List<Diagnostic> notes =
+        good.size() < results.size() ? List.of(leftOut(results, good)) : List.of();
     Labels.Builder labels = new Labels.Builder();
     good.forEach(result -> labels.add(result.sample.className, () -> result.sample.place));
     int channels =
@@ -238,11 +240,13 @@ public final class Images implements Samples {
   }
 
   /** Many scanners write 12 bits into files with 16. */
-  private static List<String> aboutRange(byte[] high) {
+  private static List<Diagnostic> aboutRange(byte[] high) {
     return IntStream.range(0, high.length).allMatch(i -> (high[i] & 0xff) < 16)
         ? List.of(
-            "Warning: The images use only the lowest 12 of their 16 bits, so a pretrained network"
-                + " sees them almost black. Multiply their values by 16.")
+            Diagnostic.warning(
+                "low-bit-depth",
+                "The images use only the lowest 12 of their 16 bits, so a pretrained network"
+                    + " sees them almost black. Multiply their values by 16."))
         : List.of();
   }
 
@@ -299,7 +303,7 @@ public final class Images implements Samples {
     return sizes.stream().map(length).sorted().skip(sizes.size() / 2).findFirst().orElse(1);
   }
 
-  private static String leftOut(List<Result> all, List<Result> good) {
+  private static Diagnostic leftOut(List<Result> all, List<Result> good) {
     String first =
         all.stream().map(Result::problem).filter(text -> !text.isEmpty()).findFirst().orElseThrow();
     if (good.isEmpty()) {
@@ -307,8 +311,9 @@ public final class Images implements Samples {
     }
     Set<String> lost = new TreeSet<>(all.stream().map(r -> r.sample.className).toList());
     good.forEach(result -> lost.remove(result.sample.className));
-    return format(
-        "Warning: Skipped %,d of %,d images. %s%s",
+    return Diagnostic.warning(
+        "unreadable-images",
+        "Skipped %,d of %,d images. %s%s",
         all.size() - good.size(),
         all.size(),
         first,
@@ -349,7 +354,11 @@ public final class Images implements Samples {
   @Override
   public DataSpec propose(Dataset data, List<String> classes, Notes notes) {
     notes.addIf(!advice.isEmpty(), advice);
-    notes.warnIf(classes.size() == 1, "All images are of one class, %s.", DataSpec.listed(classes));
+    notes.warnIf(
+        classes.size() == 1,
+        "single-class",
+        "All images are of one class, %s.",
+        DataSpec.listed(classes));
     return Samples.super.propose(data, classes, notes);
   }
 

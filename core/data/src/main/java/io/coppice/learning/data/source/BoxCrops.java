@@ -1,5 +1,6 @@
 package io.coppice.learning.data.source;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Notation;
@@ -57,7 +58,7 @@ final class BoxCrops {
     return boxes;
   }
 
-  List<String> notes() {
+  List<Diagnostic> notes() {
     return tally.notes();
   }
 
@@ -69,14 +70,22 @@ final class BoxCrops {
     try {
       photo = new Photo(file);
     } catch (DataFormatException e) {
-      tally.add("Skipped %s that cannot be read", "photo", e.getMessage().replaceFirst("\\.$", ""));
+      tally.add(
+          "unreadable-photos",
+          "Skipped %s that cannot be read",
+          "photo",
+          e.getMessage().replaceFirst("\\.$", ""));
       return;
     }
     if (!sheets.stream().allMatch(sheet -> fits(sheet, photo.box(), file.name()))) {
       return;
     }
     if (sheets.isEmpty()) {
-      tally.add("Used %s without a label file as background", "photo", file.name());
+      tally.add(
+          "photos-as-background",
+          "Used %s without a label file as background",
+          "photo",
+          file.name());
     }
     List<Box> taken = new ArrayList<>();
     Set<Map.Entry<Box, String>> seen = new HashSet<>();
@@ -91,7 +100,8 @@ final class BoxCrops {
             samples.add(sample(photo, box.get(), mark.className(), mark.place()));
             boxes++;
           } else {
-            tally.add("Skipped %s that the photo has twice", "box", mark.place());
+            tally.add(
+                "duplicate-boxes", "Skipped %s that the photo has twice", "box", mark.place());
           }
         }
       }
@@ -134,6 +144,7 @@ final class BoxCrops {
     boolean isScaled =
         Math.abs(sheet.height() * photo.width() / sheet.width() - photo.height()) <= 2;
     tally.add(
+        "image-size-mismatch",
         isScaled
             ? "Scaled the boxes of %s whose labels state another image size"
             : "Skipped %s whose labels state another aspect ratio",
@@ -153,17 +164,17 @@ final class BoxCrops {
     if (!(DoubleStream.of(left, top, right, bottom).allMatch(Double::isFinite)
         && left < right
         && top < bottom)) {
-      tally.add("Skipped %s with broken coordinates", "box", mark.place());
+      tally.add("broken-boxes", "Skipped %s with broken coordinates", "box", mark.place());
       return Optional.empty();
     }
     double width = Math.min(right, photo.width()) - Math.max(left, 0);
     double height = Math.min(bottom, photo.height()) - Math.max(top, 0);
     if (width <= 0 || 2 * width * height < (right - left) * (bottom - top)) {
-      tally.add("Skipped %s mostly outside the photo", "box", mark.place());
+      tally.add("boxes-outside", "Skipped %s mostly outside the photo", "box", mark.place());
       return Optional.empty();
     }
     if (right - left > width + 2 || bottom - top > height + 2) {
-      tally.add("Clipped %s partly outside the photo", "box", mark.place());
+      tally.add("clipped-boxes", "Clipped %s partly outside the photo", "box", mark.place());
     }
     int x = Math.clamp(Math.round(left), 0, photo.width() - 1);
     int y = Math.clamp(Math.round(top), 0, photo.height() - 1);
@@ -185,7 +196,7 @@ final class BoxCrops {
       fault = "shorter than " + MIN_SIDE + " pixels, or thinner than 2";
     }
     if (!fault.isEmpty()) {
-      tally.add("Skipped %s " + fault, "box", mark.place());
+      tally.add("unusable-boxes", "Skipped %s " + fault, "box", mark.place());
     }
     return fault.isEmpty();
   }

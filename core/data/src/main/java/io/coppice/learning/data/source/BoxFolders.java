@@ -117,7 +117,7 @@ final class BoxFolders {
     if (sheets.isEmpty()) {
       throw new DataFormatException(
           "%s has labels in %s format, but none can be used. %s",
-          root, formatName, String.join(" ", tally.notes()).replace(Notes.WARNING, ""));
+          root, formatName, Notes.paragraph(tally.notes()));
     }
     for (Part part : List.of(Part.TRAIN, Part.TEST, Part.VALIDATION)) {
       files.stream()
@@ -136,8 +136,10 @@ final class BoxFolders {
               photo -> sheets.computeIfAbsent(photo, _ -> new ArrayList<>()).add(sheet),
               () ->
                   tally.add(
+                      "photos-not-found",
                       "Skipped the labels of %s that cannot be found, or whose name is ambiguous",
-                      "photo", sheet.photos().getFirst()));
+                      "photo",
+                      sheet.photos().getFirst()));
     }
   }
 
@@ -149,7 +151,12 @@ final class BoxFolders {
       BoxFormats.voc(file, name(file), parser)
           .ifPresentOrElse(
               found::add,
-              () -> tally.add("Skipped %s with malformed XML, or a DOCTYPE", "file", name(file)));
+              () ->
+                  tally.add(
+                      "malformed-xml",
+                      "Skipped %s with malformed XML, or a DOCTYPE",
+                      "file",
+                      name(file)));
     }
     return found;
   }
@@ -304,7 +311,7 @@ final class BoxFolders {
 
   /** Notes why a table beside the photos gives no sites and people. */
   void leaveOut(String problem) {
-    tally.add("Skipped %s", "table", problem.replaceFirst("\\.$", ""));
+    tally.add("unreadable-box-tables", "Skipped %s", "table", problem.replaceFirst("\\.$", ""));
   }
 
   /** The crops of the boxes, and of background. */
@@ -317,7 +324,7 @@ final class BoxFolders {
           || (formatName.equals("YOLO") && labelled.contains(photo.getParent()))) {
         parts.computeIfAbsent(partOfPhoto(photo), _ -> new ArrayList<>()).add(photo);
       } else {
-        tally.add("Skipped %s without labels", "image", name(photo));
+        tally.add("unlabelled-images", "Skipped %s without labels", "image", name(photo));
       }
     }
     // Competitions publish their test photos without boxes.
@@ -336,7 +343,11 @@ final class BoxFolders {
         .flatMap(List::stream)
         .forEach(
             photo ->
-                tally.add("Skipped %s outside the training and test data", "photo", name(photo)));
+                tally.add(
+                    "photos-outside-split",
+                    "Skipped %s outside the training and test data",
+                    "photo",
+                    name(photo)));
     return new DataSource(
         () -> crops(train, true).noting(tally.notes()), test.map(own -> () -> crops(own, false)));
   }
@@ -358,8 +369,7 @@ final class BoxFolders {
             formatName);
     if (crops.boxes() == 0) {
       throw new DataFormatException(
-          "%s has %s, but no usable box. %s",
-          root, what, String.join(" ", crops.notes()).replace(Notes.WARNING, ""));
+          "%s has %s, but no usable box. %s", root, what, Notes.paragraph(crops.notes()));
     }
     List<Images.Sample> samples = crops.samples();
     Notes notes = new Notes();
@@ -368,8 +378,9 @@ final class BoxFolders {
         what, crops.boxes(), samples.size() - crops.boxes(), Images.BACKGROUND);
     notes.warnIf(
         samples.size() == crops.boxes() && isTraining,
+        "no-background",
         "The boxes leave no room for background, so add photos without objects.");
-    crops.notes().forEach(note -> notes.add("%s", note));
+    crops.notes().forEach(notes::add);
     // A table with sites need not name the test photos.
     Dataset data = folders.decode(samples, "boxes", isTraining ? notes : new Notes());
     return data.noting(notes.list());

@@ -1,7 +1,6 @@
 package io.coppice.learning.data.source;
 
-import static io.coppice.common.Preconditions.format;
-
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
@@ -45,14 +44,14 @@ public final class Datasets {
   public record Parts(Dataset train, Dataset test, boolean isHeldOut) {
 
     /** What a person should know about both parts. */
-    public List<String> notes() {
+    public List<Diagnostic> notes() {
       return Notes.ordered(
           Stream.of(train.notes(), test.notes(), train.notesOnDividing(test), untested(), early())
               .flatMap(List::stream));
     }
 
     /** The owner's own test rows may lie between the training rows of a log. */
-    private List<String> early() {
+    private List<Diagnostic> early() {
       if (isHeldOut) {
         return List.of();
       }
@@ -61,9 +60,11 @@ public final class Datasets {
           times(test).filter(time -> time > trained.getMin() && time < trained.getMax()).count();
       return count > 0 && train.grouping().areNeighboursAlike()
           ? List.of(
-              format(
-                  "Warning: %,d of %,d test rows lie between training rows in time, so scores may be too good.",
-                  count, test.size()))
+              Diagnostic.warning(
+                  "test-rows-interleaved",
+                  "%,d of %,d test rows lie between training rows in time, so scores may be too good.",
+                  count,
+                  test.size()))
           : List.of();
     }
 
@@ -72,16 +73,17 @@ public final class Datasets {
           .flatMapToDouble(own -> Arrays.stream(data.positions()).mapToDouble(own.times()));
     }
 
-    private List<String> untested() {
+    private List<Diagnostic> untested() {
       Set<String> classes = new TreeSet<>(train.classNames());
       classes.removeAll(test.classNames());
       return classes.isEmpty() || train.target().isPresent()
           ? List.of()
           : List.of(
-              Notes.WARNING
-                  + "The test data have no samples of these classes: "
-                  + DataSpec.listed(List.copyOf(classes))
-                  + ".");
+              Diagnostic.warning(
+                  "untested-classes",
+                  "The test data have no samples of these classes: "
+                      + DataSpec.listed(List.copyOf(classes))
+                      + "."));
     }
   }
 
@@ -239,9 +241,10 @@ public final class Datasets {
     }
   }
 
-  private static String unlabelled(Dataset test) {
-    return format(
-        "Warning: %s has no usable labels, so it is skipped, and a fifth of the other data is"
+  private static Diagnostic unlabelled(Dataset test) {
+    return Diagnostic.warning(
+        "unlabelled-test-data",
+        "%s has no usable labels, so it is skipped, and a fifth of the other data is"
             + " held out for tests.",
         TableSamples.of(test).map(rows -> rows.table().file().toString()).orElse("The test data"));
   }
@@ -264,6 +267,7 @@ public final class Datasets {
         all.grouping().timeline().orElseThrow().column());
     notes.warnIf(
         !isFair,
+        "classes-differ-in-time",
         "The classes occur at different times, so the model may learn a drift instead of the"
             + " class, and scores may be too good.");
     return isFair ? latest : ofEach(all, sites, site -> HoldOut.latestOfEachClass(site, HELD_OUT));
@@ -311,6 +315,7 @@ public final class Datasets {
         hasTimes ? latest(all, sites.apply(all), notes) : HoldOut.random(all, HELD_OUT);
     notes.warnIf(
         !hasTimes && all.grouping().areNeighboursAlike(),
+        "similar-neighbours",
         "Neighbouring rows are similar, as in a time series, so scores on random test rows may be"
             + " too good. Add a time column, or provide separate test data.");
 

@@ -1,11 +1,11 @@
 package io.coppice.learning.data.source;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.array.NumpyArrays;
 import io.coppice.learning.data.array.NumpyReader;
 import io.coppice.learning.data.image.PublishedData;
@@ -199,14 +199,13 @@ final class Formats {
     }
     List<Path> others =
         entries.stream().filter(entry -> !train.contains(entry) && !test.contains(entry)).toList();
-    List<String> notes =
+    List<Diagnostic> notes =
         others.isEmpty()
             ? List.of()
             : List.of(
-                Notes.WARNING
-                    + "Skipped "
-                    + names(others)
-                    + ", which is named neither train nor test.");
+                Diagnostic.warning(
+                    "neither-train-nor-test",
+                    "Skipped " + names(others) + ", which is named neither train nor test."));
     if (!train.isEmpty() && !test.isEmpty()) {
       found.add(
           new DataSource(

@@ -2,6 +2,7 @@ package io.coppice.learning.data.source;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFiles;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSource;
@@ -240,7 +241,7 @@ final class ImageFolders {
       List<Folder> used = parts.isEmpty() ? List.of(inmost) : train.isEmpty() ? test : train;
       return new DataSource(() -> read(used).noting(notes(used)), Optional.empty());
     }
-    List<String> notes = notes(Stream.concat(train.stream(), test.stream()).toList());
+    List<Diagnostic> notes = notes(Stream.concat(train.stream(), test.stream()).toList());
     return new DataSource(() -> read(train).noting(notes), Optional.of(() -> read(test)));
   }
 
@@ -257,7 +258,7 @@ final class ImageFolders {
     inmost.folders.forEach(
         folder -> folder.allImages().forEach(path -> all.add(sample(path, folder.name(), 0))));
     Notes notes = new Notes();
-    leftOut("non-image file%s", root.all(Folder::others).toList(), notes);
+    leftOut("non-image-files", "non-image file%s", root.all(Folder::others).toList(), notes);
     return Optional.of(Images.read(all).noting(notes.list()));
   }
 
@@ -284,8 +285,12 @@ final class ImageFolders {
       }
     }
     Notes notes = new Notes();
-    leftOut("mask%s", List.copyOf(masks), notes);
-    leftOut("crop%s in " + Images.UNSORTED + ", until you sort them into classes", unsorted, notes);
+    leftOut("skipped-masks", "mask%s", List.copyOf(masks), notes);
+    leftOut(
+        "unsorted-crops",
+        "crop%s in " + Images.UNSORTED + ", until you sort them into classes",
+        unsorted,
+        notes);
     if (!unsorted.isEmpty()
         && samples.stream().allMatch(sample -> sample.className().equals(Images.BACKGROUND))) {
       throw new DataFormatException(
@@ -311,6 +316,7 @@ final class ImageFolders {
     }
     notes.warnIf(
         !tables.isEmpty(),
+        "images-not-listed",
         "No table lists all %,d images, so their sites and people are unknown; give each image a"
             + " row with its path, such as %s.",
         samples.stream().map(sample -> sample.file().name()).distinct().count(),
@@ -374,11 +380,14 @@ final class ImageFolders {
   }
 
   /** What is left out, apart from broken images. */
-  private List<String> notes(List<Folder> used) {
+  private List<Diagnostic> notes(List<Folder> used) {
     Notes notes = new Notes();
     for (Folder folder : used.equals(List.of(inmost)) ? List.<Folder>of() : inmost.folders) {
       if (!used.contains(folder)) {
-        notes.warn("Skipped %s, which is named neither train nor test.", folder.name());
+        notes.warn(
+            "neither-train-nor-test",
+            "Skipped %s, which is named neither train nor test.",
+            folder.name());
       }
     }
     List<Path> homeless =
@@ -386,13 +395,13 @@ final class ImageFolders {
             .distinct()
             .flatMap(folder -> folder.images.stream())
             .toList();
-    leftOut("image%s outside the class folders", homeless, notes);
+    leftOut("images-outside-classes", "image%s outside the class folders", homeless, notes);
     List<Path> others = new ArrayList<>(root.all(Folder::others).toList());
     tables.forEach(table -> others.remove(table.file()));
-    leftOut("non-image file%s", others, notes);
+    leftOut("non-image-files", "non-image file%s", others, notes);
     // The folder of unsorted crops is meant to become empty.
     Stream<Path> empty = root.all(Folder::empty).filter(path -> !path.endsWith(Images.UNSORTED));
-    leftOut("folder%s without further images", empty.toList(), notes);
+    leftOut("empty-folders", "folder%s without further images", empty.toList(), notes);
     return notes.list();
   }
 
@@ -401,14 +410,16 @@ final class ImageFolders {
     return path.getFileName().toString().matches("(?i)\\..*|__MACOSX|thumbs\\.db|desktop\\.ini");
   }
 
-  private static void leftOut(String things, List<Path> paths, Notes notes) {
+  private static void leftOut(String code, String things, List<Path> paths, Notes notes) {
     if (!paths.isEmpty()) {
       notes.add(
-          "%sSkipped %,d %s (%s).",
-          paths.stream().allMatch(ImageFolders::isClutter) ? "" : Notes.WARNING,
-          paths.size(),
-          format(things, paths.size() == 1 ? "" : "s"),
-          Formats.names(paths));
+          Diagnostic.warningOrInfo(
+              !paths.stream().allMatch(ImageFolders::isClutter),
+              code,
+              "Skipped %,d %s (%s).",
+              paths.size(),
+              format(things, paths.size() == 1 ? "" : "s"),
+              Formats.names(paths)));
     }
   }
 

@@ -3,7 +3,7 @@ package io.coppice.learning.data.source;
 import static io.coppice.common.Numbers.count;
 import static io.coppice.common.Preconditions.format;
 
-import io.coppice.learning.data.Notes;
+import io.coppice.common.Diagnostic;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,24 +14,25 @@ final class Tally {
 
   private static final int NAMED = 5;
 
-  private record Kind(String sentence, String noun) {}
+  private record Kind(String code, String sentence, String noun) {}
 
   private final Map<Kind, List<String>> places = new LinkedHashMap<>();
 
   /**
    * @param sentence without a full stop; its {@code %s} becomes the number and the noun
    */
-  void add(String sentence, String noun, String place) {
-    places.computeIfAbsent(new Kind(sentence, noun), _ -> new ArrayList<>()).add(place);
+  void add(String code, String sentence, String noun, String place) {
+    places.computeIfAbsent(new Kind(code, sentence, noun), _ -> new ArrayList<>()).add(place);
   }
 
-  List<String> notes() {
-    List<String> notes = new ArrayList<>();
+  List<Diagnostic> notes() {
+    List<Diagnostic> notes = new ArrayList<>();
     places.forEach(
         (kind, all) ->
             notes.add(
-                format(
-                    Notes.WARNING + "%s (%s%s).",
+                Diagnostic.warning(
+                    kind.code,
+                    "%s (%s%s).",
                     format(kind.sentence, count(all.size(), kind.noun)),
                     String.join("; ", all.subList(0, Math.min(NAMED, all.size()))),
                     all.size() > NAMED ? "; ..." : "")));

@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.Labels;
 import io.coppice.learning.data.Moments;
 import io.coppice.learning.data.Notation;
@@ -19,7 +20,7 @@ import java.util.stream.Collectors;
  * @param column empty if nobody knows it
  * @param remark why it is this column, and which others could be meant; a question if there is none
  */
-record ClassColumn(Optional<Column> column, String remark) {
+record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
 
   /** Default names, best first. */
   static final List<String> USUAL = List.of("label", "labels", "class", "target");
@@ -53,14 +54,15 @@ record ClassColumn(Optional<Column> column, String remark) {
     if (wanted.isPresent()) {
       Optional<Column> found = table.find(wanted.get());
       return found.isPresent()
-          ? new ClassColumn(found, "")
+          ? new ClassColumn(found, Optional.empty())
           : unknown(
               "%s has no label column %s; it has %s. Choose one with --label.",
               table.file(), wanted.get(), table.listed());
     }
     if (!table.images().isEmpty() && table.columns().size() < 2) {
       Optional<Column> other = table.columns().stream().findFirst();
-      return new ClassColumn(other, table.file() + " has no column with the classes.");
+      return new ClassColumn(
+          other, Optional.of(Diagnostic.info("%s has no column with the classes.", table.file())));
     }
     if (table.columns().size() == 1) {
       return unknown(onlyOne(table));
@@ -78,24 +80,26 @@ record ClassColumn(Optional<Column> column, String remark) {
       return new ClassColumn(
           usual,
           others.isEmpty()
-              ? ""
-              : format(
-                  (usual.get().name().equalsIgnoreCase("class")
-                          ? Notes.WARNING
-                          : "") // often a feature
-                      + "The label is '%s', because of its name. Other columns with few values: %s. To predict"
-                      + " another one, add --label %s",
-                  usual.get().name(),
-                  shown(others, Column::name),
-                  quoted(others.getFirst())));
+              ? Optional.empty()
+              : Optional.of(
+                  Diagnostic.warningOrInfo(
+                      usual.get().name().equalsIgnoreCase("class"), // often a feature
+                      "ambiguous-label",
+                      "The label is '%s', because of its name. Other columns with few values: %s. To predict"
+                          + " another one, add --label %s",
+                      usual.get().name(),
+                      shown(others, Column::name),
+                      quoted(others.getFirst()))));
     }
     if (few.size() == 1 && !ColumnRole.isBackground(few.getFirst())) {
       return new ClassColumn(
           Optional.of(few.getFirst()),
-          format(
-              "Warning: The label is '%s', because only this column has few values. To predict another one, add"
-                  + " --label COLUMN",
-              few.getFirst().name()));
+          Optional.of(
+              Diagnostic.warning(
+                  "guessed-label",
+                  "The label is '%s', because only this column has few values. To predict another one, add"
+                      + " --label COLUMN",
+                  few.getFirst().name())));
     }
     Column likely =
         few.stream().filter(column -> !ColumnRole.isBackground(column)).findFirst().orElse(last);
@@ -126,7 +130,7 @@ record ClassColumn(Optional<Column> column, String remark) {
   }
 
   private static ClassColumn unknown(String question, Object... values) {
-    return new ClassColumn(Optional.empty(), format(question, values));
+    return new ClassColumn(Optional.empty(), Optional.of(Diagnostic.info(question, values)));
   }
 
   /**
@@ -143,9 +147,10 @@ record ClassColumn(Optional<Column> column, String remark) {
         ? Optional.of(
             new ClassColumn(
                 Optional.of(missing.getFirst()),
-                format(
-                    "The label is '%s', because %s lacks it.",
-                    missing.getFirst().name(), test.file().getFileName())))
+                Optional.of(
+                    Diagnostic.info(
+                        "The label is '%s', because %s lacks it.",
+                        missing.getFirst().name(), test.file().getFileName()))))
         : Optional.empty();
   }
 
@@ -198,7 +203,7 @@ record ClassColumn(Optional<Column> column, String remark) {
    */
   Labels labels(Table table, int[] rows, Optional<Boolean> areNumbers) {
     if (column.isEmpty()) {
-      return Labels.unknown(rows.length, remark);
+      return Labels.unknown(rows.length, remark.map(Diagnostic::text).orElse(""));
     }
     Column found = column.get();
     List<Double> limits = table.options().ranges();
@@ -235,14 +240,17 @@ record ClassColumn(Optional<Column> column, String remark) {
         && options.ranges().isEmpty()
         && column.orElseThrow().isNumber()) {
       notes.add(
-          labels.target().isPresent()
-              ? "%s has %,d different numbers, so the model predicts a number (regression). For classes,"
-                  + " add 'predict: classes' or 'ranges: [LIMIT, ...]' to %s."
-              : "Warning: %s has %,d different numbers, and each is treated as a class. If they are"
-                  + " measurements, add 'predict: number' to %s.",
-          column.get().name(),
-          labels.classes().size(),
-          TableOptions.FILE);
+          Diagnostic.warningOrInfo(
+              labels.target().isEmpty(),
+              "numbers-as-classes",
+              labels.target().isPresent()
+                  ? "%s has %,d different numbers, so the model predicts a number (regression). For classes,"
+                      + " add 'predict: classes' or 'ranges: [LIMIT, ...]' to %s."
+                  : "%s has %,d different numbers, and each is treated as a class. If they are"
+                      + " measurements, add 'predict: number' to %s.",
+              column.get().name(),
+              labels.classes().size(),
+              TableOptions.FILE));
     }
   }
 

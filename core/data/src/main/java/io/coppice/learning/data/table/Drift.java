@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notation;
@@ -44,7 +45,7 @@ public final class Drift {
   }
 
   /** Names the columns that have drifted; empty if none has. */
-  public Optional<String> warning() {
+  public Optional<Diagnostic> warning() {
     List<String> drifted = new ArrayList<>();
     for (Mean mean : means) {
       Feature.Number trained = mean.trained;
@@ -62,6 +63,9 @@ public final class Drift {
     return Optional.of(drifted)
         .filter(columns -> !columns.isEmpty())
         .map(DataSpec::listed)
-        .map("Warning: These means have drifted from the training data: %s."::formatted);
+        .map(
+            listed ->
+                Diagnostic.warning(
+                    "drift", "These means have drifted from the training data: %s.", listed));
   }
 }

@@ -60,7 +60,11 @@ record ExcelSheet(Path file, String name) implements Lines {
           sheets.stream().map(Sheet::getName).filter(name -> !name.equals(first)).toList();
       if (!others.isEmpty()) {
         notes.warn(
-            "%s: Only the sheet '%s' is read, not %s.", file, first, DataSpec.listed(others));
+            "skipped-sheets",
+            "%s: Only the sheet '%s' is read, not %s.",
+            file,
+            first,
+            DataSpec.listed(others));
       }
       return new ExcelSheet(file, first);
     }

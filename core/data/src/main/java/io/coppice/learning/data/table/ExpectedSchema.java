@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -230,7 +231,7 @@ public final class ExpectedSchema {
         isStrict && 2 * read.size() < readable,
         "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination.",
         read.size());
-    return found.list();
+    return found.list().stream().map(Diagnostic::text).toList();
   }
 
   /** The same for statistics, whose sums will tell the classes, and which columns have words. */

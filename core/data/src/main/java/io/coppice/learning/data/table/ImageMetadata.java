@@ -66,7 +66,9 @@ public final class ImageMetadata {
                         s.file(), s.className(), s.place(), rows.get(s.file().name())))
             .toList();
     List<Column> names =
-        Stream.concat(table.names(new ClassColumn(Optional.empty(), "")).stream(), Stream.of(paths))
+        Stream.concat(
+                table.names(new ClassColumn(Optional.empty(), Optional.empty())).stream(),
+                Stream.of(paths))
             .filter(column -> differsWithinAClass(column, samples))
             .toList();
     return Images.read(

@@ -41,7 +41,13 @@ public final class ImageTable {
     String note = "Skipped %,d of %,d rows, because their images were not found: %s.";
     table
         .notes()
-        .warnIf(!missing.isEmpty(), note, missing.size(), table.rows(), DataSpec.listed(missing));
+        .warnIf(
+            !missing.isEmpty(),
+            "images-not-found",
+            note,
+            missing.size(),
+            table.rows(),
+            DataSpec.listed(missing));
     table.remove(names);
   }
 

@@ -2,6 +2,8 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
@@ -79,7 +81,7 @@ public final class LabelLeaks {
   }
 
   /** Warnings about these columns; none unless the data are a table with a label. */
-  public static List<String> in(Dataset data, List<String> columns) {
+  public static List<Diagnostic> in(Dataset data, List<String> columns) {
     Optional<TableSamples> table = TableSamples.of(data);
     if (table.isEmpty() || !data.hasClasses() || columns.isEmpty()) {
       return List.of();
@@ -101,17 +103,18 @@ public final class LabelLeaks {
     Notes notes = new Notes();
     notes.warnIf(
         !found.isEmpty(),
+        "target-leakage",
         "Possible target leakage: the label can be predicted from just %s. If that is known only"
             + " after the outcome, scores are too good, so add 'ignore: [%s]' to data.yaml. If it"
             + " identifies people, add 'together: %s'.",
-        Notes.brief(found.keySet().stream().map(name -> name + found.get(name)).toList(), WIDTH),
+        Figures.brief(found.keySet().stream().map(name -> name + found.get(name)).toList(), WIDTH),
         String.join(", ", titles),
         titles.size() == 1 ? titles.getFirst() : "COLUMN");
     return notes.list();
   }
 
   /** The same for the label and the columns of a run. It never fails, whatever a row holds. */
-  public static List<String> in(Dataset data, DataSpec run) {
+  public static List<Diagnostic> in(Dataset data, DataSpec run) {
     try {
       return in(
           data.labelledBy(run.label(), run.target()),

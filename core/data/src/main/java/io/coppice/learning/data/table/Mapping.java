@@ -296,9 +296,10 @@ final class Mapping {
     // No failure: next month's export may lack a rare word.
     table
         .notes()
-        .addIf(
+        .warnIf(
             !unused.isEmpty() && !isForNewRows,
-            "Warning: '%s' in %s maps %s, which never occurs in %s of %s. That column has %s.",
+            "unused-mapping",
+            "'%s' in %s maps %s, which never occurs in %s of %s. That column has %s.",
             key,
             file,
             DataSpec.listed(unused),

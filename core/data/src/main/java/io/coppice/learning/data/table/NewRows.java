@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
@@ -102,11 +103,11 @@ public final class NewRows {
   }
 
   /** Sentences on columns whose mean has drifted, and on those that cannot be copied. */
-  public List<String> notes() {
+  public List<Diagnostic> notes() {
     Notes notes = new Notes();
     Drift drift = new Drift(model, samples.length());
     IntStream.range(0, samples.table().rows()).mapToObj(this::row).forEach(drift::add);
-    drift.warning().ifPresent(warning -> notes.add("%s", warning));
+    drift.warning().ifPresent(notes::add);
     List<String> lost =
         others.stream().filter(column -> !column.hasWords()).map(Column::name).toList();
     notes.addIf(

@@ -71,14 +71,18 @@ final class OutlierCheck {
             .ifPresentOrElse(
                 where ->
                     notes.warnItem(
-                        "These columns seem to mix two units; if so, convert them: %s.", where),
+                        "mixed-units",
+                        "These columns seem to mix two units; if so, convert them: %s.",
+                        where),
                 () ->
                     values
                         .outliers()
                         .ifPresent(
                             where ->
                                 notes.warnItem(
-                                    "Check these outliers for typing errors: %s.", where)));
+                                    "outliers",
+                                    "Check these outliers for typing errors: %s.",
+                                    where)));
       }
     }
   }

@@ -154,7 +154,7 @@ public final class RowReader {
       }
       table.endRow(1);
       options.mapping().applyTo(table);
-      ClassColumn none = new ClassColumn(Optional.empty(), "");
+      ClassColumn none = new ClassColumn(Optional.empty(), Optional.empty());
       TableSamples sample = new TableSamples(table, none, Optional.empty(), new int[1], 1);
       model.columns().forEach(feature -> sample.needed(feature, model.columns()));
       return source + " lacks a column of the model.";

@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
@@ -32,14 +33,13 @@ public final class SchemaSkew {
   /** Data have left the knots if this share of them is outside by this share of the range. */
   private static final double BEYOND = 0.1;
 
-  private static final String UNKNOWN =
-      Notes.WARNING + "Many values are categories that the run does not know: ";
+  private static final String UNKNOWN = "many-unknown-categories";
 
   private SchemaSkew() {}
 
   /** Whether a note repeats, without the details, what {@link #unknownWords} says. */
-  public static boolean isSummary(String note) {
-    return note.startsWith(UNKNOWN);
+  public static boolean isSummary(Diagnostic note) {
+    return note.code().equals(UNKNOWN);
   }
 
   /**
@@ -48,7 +48,7 @@ public final class SchemaSkew {
    *
    * @param data as they were read
    */
-  public static List<String> unknownWords(Dataset data, DataSpec run) {
+  public static List<Diagnostic> unknownWords(Dataset data, DataSpec run) {
     Notes notes = new Notes();
     for (Feature feature : run.columns()) {
       Optional<Column> column =
@@ -71,25 +71,31 @@ public final class SchemaSkew {
                 .sorted(Map.Entry.<String, Integer>comparingByValue().reversed())
                 .map(word -> format("%.40s (%,d)", word.getKey(), word.getValue()))
                 .toList();
-        notes.addIf(
-            !words.isEmpty(),
-            "%sThe run does not know these categories of %s, so they are treated as 'other': %s.%s",
-            hasManyUnknown(column.get(), known) ? Notes.WARNING : "",
-            name,
-            DataSpec.listed(words),
-            MappingAdvice.forWords(
-                TableSamples.of(data).orElseThrow().table(), column.get(), values));
+        if (!words.isEmpty()) {
+          notes.add(
+              Diagnostic.warningOrInfo(
+                  hasManyUnknown(column.get(), known),
+                  "unknown-categories",
+                  "The run does not know these categories of %s, so they are treated as 'other': %s.%s",
+                  name,
+                  DataSpec.listed(words),
+                  MappingAdvice.forWords(
+                      TableSamples.of(data).orElseThrow().table(), column.get(), values)));
+        }
       }
     }
     return notes.list();
   }
 
-  static List<String> of(Table table, List<Feature> columns) {
+  static List<Diagnostic> of(Table table, List<Feature> columns) {
     Notes warnings = new Notes();
     for (Feature feature : columns) {
       Column column = table.column(feature.name());
       if (column.role() == ColumnRole.PEOPLE) {
-        warnings.warnItem("The run learns from columns that identify people: %s.", column.name());
+        warnings.warnItem(
+            "identifying-columns",
+            "The run learns from columns that identify people: %s.",
+            column.name());
       }
       switch (feature) {
         case Feature.Number number -> compare(number, column.numbers(table.allRows()), warnings);
@@ -102,6 +108,7 @@ public final class SchemaSkew {
   private static void compare(Feature.Number run, double[] numbers, Notes warnings) {
     if (numbers.length == 0) {
       warnings.warnItem(
+          "empty-columns",
           "These columns have no numbers here, so the run's mean is used in every row: %s.",
           run.name());
       return;
@@ -117,6 +124,7 @@ public final class SchemaSkew {
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
     if (run.isScaled() && (ratio >= OTHER_UNIT || ratio <= 1 / OTHER_UNIT || isFar)) {
       warnings.warnItem(
+          "mean-skew",
           "These means are far from the run's, so check for another unit or decimal mark: %s.",
           format(
               "%s (%s here, %s in the run)",
@@ -135,6 +143,7 @@ public final class SchemaSkew {
             .count();
     if (beyond > BEYOND * numbers.length) {
       warnings.warnItem(
+          "out-of-range",
           "Many values are well outside the model's range, and are clipped to it: %s. Only a new"
               + " model, trained without --from, gets a new range.",
           format(
@@ -155,8 +164,9 @@ public final class SchemaSkew {
   private static void compare(Feature.Category run, Column column, Notes warnings) {
     int unknown = column.count(Predicate.not(new Vocabulary(run.values())::contains));
     if (hasManyUnknown(column, new Vocabulary(run.values()))) {
-      warnings.addItem(
-          UNKNOWN + "%s.",
+      warnings.warnItem(
+          UNKNOWN,
+          "Many values are categories that the run does not know: %s.",
           format(
               "%s (%,d of %,d; it knows %s)",
               run.name(), unknown, column.size(), DataSpec.listed(run.values())));

@@ -237,6 +237,7 @@ public final class Table {
         own ->
             notes.warnIf(
                 own.missing() > 0,
+                "missing-times",
                 "%,d of %,d rows have no readable %s, so they get the time of the row above.",
                 own.missing(),
                 rows,
@@ -289,7 +290,8 @@ public final class Table {
     names.forEach(name -> checkHas(first, columns.keySet(), name, file));
     long nameless = header.stream().filter(String::isEmpty).count();
     if (nameless > 0) {
-      notes.warnItem("Skipped columns without a name: %s.", nameless + " in " + file);
+      notes.warnItem(
+          "unnamed-columns", "Skipped columns without a name: %s.", nameless + " in " + file);
     }
     parts.add(new Part(file, place, rows));
   }

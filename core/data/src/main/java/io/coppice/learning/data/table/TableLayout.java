@@ -115,6 +115,7 @@ record TableLayout(
   static TableLayout of(TextFile file, TableOptions options, Notes notes) throws IOException {
     if (file.isGuessed()) {
       notes.warnItem(
+          "guessed-encoding",
           "These files are not UTF-8, so they are read as Windows-1252: %s. To change that, set 'encoding:' in data.yaml.",
           file.path().toString());
     }
@@ -223,21 +224,28 @@ record TableLayout(
       int separator = SEPARATOR.matcher(lines.getFirst().cell(0)).matches() ? 1 : 0;
       if (start > separator) {
         notes.warnItem(
+            "skipped-preamble",
             "Skipped the lines above the table, which starts at %s.",
             file + ":" + lines.get(start).number());
       }
       if (names.isEmpty()) {
         names = IntStream.rangeClosed(1, width).mapToObj(i -> "column " + i).toList();
         notes.warn(
+            "no-header",
             "%s:%d looks like data, so the columns are called 'column 1' to 'column %d'. If that line"
                 + " is the header, add 'header: true' to %s.",
-            file, lines.get(top).number(), width, TableOptions.FILE);
+            file,
+            lines.get(top).number(),
+            width,
+            TableOptions.FILE);
       }
       List<String> unique = unique(names);
       for (int c = 0; c < marks.length; c++) {
         if (marks[c].isMixed(notation)) {
           notes.warnItem(
-              "Only some numbers have a percent sign, and it is ignored: %s.", unique.get(c));
+              "mixed-percentages",
+              "Only some numbers have a percent sign, and it is ignored: %s.",
+              unique.get(c));
         }
       }
       Optional<Long> classLine =
@@ -304,7 +312,7 @@ record TableLayout(
         throw new DataFormatException(
             "%s Put quotes around cells that contain the separator.", problem);
       }
-      notes.warn("Skipped %,d of %,d rows. %s", noRows.size(), rows, problem);
+      notes.warn("malformed-rows", "Skipped %,d of %,d rows. %s", noRows.size(), rows, problem);
     }
 
     /**
@@ -373,6 +381,7 @@ record TableLayout(
       }
       noRows.add(line.number());
       notes.warnItem(
+          "skipped-subheader",
           "Skipped a line below the header that seems to hold units or further names: %s.",
           file + ":" + line.number());
       return false;
@@ -445,7 +454,9 @@ record TableLayout(
         }
         if (!free.equals(name)) {
           notes.warnItem(
-              "Some columns have the same name as another one, and were renamed: %s.", free);
+              "duplicate-columns",
+              "Some columns have the same name as another one, and were renamed: %s.",
+              free);
         }
         unique.add(free);
       }

@@ -61,6 +61,7 @@ public final class TableReader {
                 table
                     .notes()
                     .warnItem(
+                        "folder-keys-ignored",
                         "Folder names are not read as columns, and the files themselves lack %s.",
                         key));
     return table;
@@ -87,6 +88,7 @@ public final class TableReader {
         .forEach(
             name ->
                 notes.warnItem(
+                    "files-lack-columns",
                     "Some files lack these columns, so their values are treated as missing: %s.",
                     name));
     return all;

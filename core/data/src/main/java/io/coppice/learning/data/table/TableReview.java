@@ -91,7 +91,7 @@ final class TableReview {
 
   /** The label and the columns, still without classes. */
   DataSpec propose() {
-    notes.addIf(!samples.classes().remark().isEmpty(), "%s", samples.classes().remark());
+    samples.classes().remark().ifPresent(notes::add);
     samples.classes().noteGuess(samples.table().options(), labels, notes);
 
     for (String name : samples.features()) {
@@ -106,7 +106,11 @@ final class TableReview {
     int[] ids = labels.ids();
     long none = Arrays.stream(ids).filter(id -> id == Labels.NONE).count();
     notes.warnIf(
-        none > 0, "Skipped %,d of %,d rows, because they have no label.", none, ids.length);
+        none > 0,
+        "unlabelled-rows",
+        "Skipped %,d of %,d rows, because they have no label.",
+        none,
+        ids.length);
     LabelLeaks.in(labelled, features.stream().map(Feature::name).toList()).forEach(notes::add);
     if (labels.target().isEmpty()) {
       reviewClasses(labels.names());
@@ -206,9 +210,13 @@ final class TableReview {
     if (column.different() <= 1 || column.role() == ColumnRole.TOGETHER) { // nothing is lost
       notes.addItem("These columns have nothing to learn from: %s.", reasons.getLast());
     } else if (column.role() == ColumnRole.VALUES) {
-      notes.warnItem("These columns cannot be used for training: %s.", reasons.getLast());
+      notes.warnItem(
+          "unusable-columns", "These columns cannot be used for training: %s.", reasons.getLast());
     } else {
-      notes.warnItem("These columns are not used for training: %s. " + KEEP, reasons.getLast());
+      notes.warnItem(
+          "unused-columns",
+          "These columns are not used for training: %s. " + KEEP,
+          reasons.getLast());
     }
   }
 
@@ -233,10 +241,13 @@ final class TableReview {
     }
     if (isNumber && column.count(word -> !MissingValues.isNoNumber(word)) > numbers) {
       notes.warnItem(
-          "Cells that are not numbers are treated as missing in these columns: %s.", column.name());
+          "non-numeric-cells",
+          "Cells that are not numbers are treated as missing in these columns: %s.",
+          column.name());
     }
     for (float code : isNumber ? column.missingValueCodes() : Set.<Float>of()) {
       notes.warnItem(
+          "missing-value-code",
           format(
               "%s looks like a code for a missing value in %%s. If it is, add 'gaps: [%1$s]' to data.yaml.",
               Notation.text(code)),
@@ -244,6 +255,7 @@ final class TableReview {
     }
     if (isSurvivalOutcome(column)) {
       notes.warnItem(
+          "survival-leakage",
           "%s seems to be part of a survival outcome, so scores may be too good. If it is unknown"
               + " when you predict, add 'ignore: [%1$s]' to data.yaml.",
           column.name());
@@ -305,6 +317,7 @@ final class TableReview {
       String other = seen.put(name.toLowerCase(Locale.ROOT), name);
       notes.warnIf(
           other != null,
+          "classes-differ-in-case",
           "The classes '%s' and '%s' differ only in upper and lower case.",
           other,
           name);
@@ -317,8 +330,12 @@ final class TableReview {
     long count = counts.getOrDefault(rarest, 0L);
     if (count * classes.size() < RARE * chosen.length) {
       notes.warn(
+          "class-imbalance",
           "Only %,d of %,d rows %s of class %s, so accuracy will be misleading; look at the recall.",
-          count, chosen.length, count == 1 ? "is" : "are", rarest);
+          count,
+          chosen.length,
+          count == 1 ? "is" : "are",
+          rarest);
     }
   }
 }

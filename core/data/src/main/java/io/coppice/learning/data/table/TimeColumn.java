@@ -40,6 +40,7 @@ record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing
           found.add(time);
         } else {
           notes.warnItem(
+              "unreadable-times",
               "The times in %s cannot be read, so they do not order the rows. Write them like 2026-03-01 14:30.",
               column.name());
         }

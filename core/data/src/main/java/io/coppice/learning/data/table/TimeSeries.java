@@ -55,6 +55,7 @@ final class TimeSeries {
         .notes()
         .warnIf(
             tooShort(series) > 0,
+            "short-series",
             "Skipped %,d of %,d time series, because they are shorter than a window.",
             tooShort(series),
             series.size());
@@ -139,6 +140,7 @@ final class TimeSeries {
         .notes()
         .warnIf(
             repeatTimes(time, series),
+            "repeated-times",
             "Some rows have the same %s, and keep their order. If they come from different machines,"
                 + " add 'together: COLUMN' to data.yaml.",
             time.column().name());

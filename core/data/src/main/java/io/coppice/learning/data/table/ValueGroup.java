@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import static io.coppice.common.Numbers.floats;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
@@ -88,7 +89,7 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
   }
 
   /** For the owner: the rows and columns that the groups of a table leave out, in sentences. */
-  public static List<String> leftOut(Dataset data, DataSpec wanted, boolean isPrivate) {
+  public static List<Diagnostic> leftOut(Dataset data, DataSpec wanted, boolean isPrivate) {
     Notes notes = new Notes();
     if (isPrivate) {
       RareValueSuppression.withoutDominantPeople(data).notes().stream()
@@ -103,12 +104,14 @@ public record ValueGroup(float number, Optional<String> word, long rows) {
             .collect(Collectors.partitioningBy(name -> samples.table().find(name).isPresent()));
     notes.warnIf(
         !byPresence.get(false).isEmpty(),
+        "missing-columns",
         "You lack these columns, so training leaves them out for all partners: %s.%s",
         DataSpec.listed(byPresence.get(false)),
         MappingAdvice.forColumns(samples, wanted.columns()));
     List<String> unread = byPresence.get(true);
     notes.warnIf(
         !unread.isEmpty(),
+        "unread-columns",
         "These columns are not used here, so the statistics count them as missing: %s. If one is"
             + " a feature, add 'keep: [COLUMN]' to %s.",
         DataSpec.listed(unread),

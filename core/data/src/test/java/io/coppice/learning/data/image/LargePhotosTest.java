@@ -2,6 +2,7 @@ package io.coppice.learning.data.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.PixelScaling;
@@ -59,8 +60,12 @@ class LargePhotosTest {
     Dataset data = Datasets.open(directory, Split.TRAIN);
     Dataset shaped = data.shaped(new Shape(1, 96, 96), ImageFit.CROP);
 
-    assertThat(data.proposal().notes()).anyMatch(note -> note.contains("96 x 96"));
-    assertThat(shaped.proposal().notes()).noneMatch(note -> note.contains("96 x 96"));
+    assertThat(data.proposal().notes())
+        .map(Diagnostic::toString)
+        .anyMatch(note -> note.contains("96 x 96"));
+    assertThat(shaped.proposal().notes())
+        .map(Diagnostic::toString)
+        .noneMatch(note -> note.contains("96 x 96"));
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.coppice.learning.data.image;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -57,7 +58,7 @@ class PeoplesImagesTest {
     if (told == null) {
       assertThat(data.notes()).isEmpty();
     } else {
-      assertThat(data.notes()).contains(told);
+      assertThat(data.notes()).map(Diagnostic::toString).contains(told);
     }
   }
 
@@ -114,7 +115,9 @@ class PeoplesImagesTest {
     }
     Dataset data = Datasets.open(directory, Split.TRAIN);
     assertThat(String.join(", ", data.spec().classes())).isEqualTo(classes);
-    assertThat(data.notes()).isEqualTo(told == null ? List.of() : List.of(told));
+    assertThat(data.notes())
+        .map(Diagnostic::toString)
+        .isEqualTo(told == null ? List.of() : List.of(told));
   }
 
   @Test
@@ -125,7 +128,9 @@ class PeoplesImagesTest {
     Datasets.Parts parts = Datasets.parts(directory, Optional.empty());
     assertThat(parts.test().size()).isEqualTo(6);
     assertThat(parts.train().spec().target()).isPresent();
-    assertThat(parts.notes()).containsExactly("Warning: Skipped these arrays: weights.");
+    assertThat(parts.notes())
+        .map(Diagnostic::toString)
+        .containsExactly("Warning: Skipped these arrays: weights.");
   }
 
   /** 30 different numbers, or twice as many. */

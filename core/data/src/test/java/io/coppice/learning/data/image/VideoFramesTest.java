@@ -2,6 +2,7 @@ package io.coppice.learning.data.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import java.awt.image.BufferedImage;
@@ -71,6 +72,7 @@ class VideoFramesTest {
     write("train/%d/yard%d_frame1%d", 10, 200);
     write("test/%d/yard%d_frame2%d", 2, 100);
     assertThat(Datasets.parts(directory, Optional.empty()).notes())
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: 8 of 8 test images are frames"));
   }
 }

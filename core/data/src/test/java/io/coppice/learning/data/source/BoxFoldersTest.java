@@ -136,7 +136,7 @@ class BoxFoldersTest {
 
     assertThat(IntStream.range(0, data.size()).mapToObj(data::className))
         .containsExactly("red", "no", "no", Images.BACKGROUND);
-    assertThat(String.join("\n", data.notes()))
+    assertThat(data.notes().toString())
         .contains(
             "2 boxes with broken coordinates (labels/1.txt:3; labels/1.txt:4)",
             "1 box mostly outside the photo (labels/1.txt:5)",

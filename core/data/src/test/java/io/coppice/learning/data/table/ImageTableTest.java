@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.source.Datasets;
 import java.awt.image.BufferedImage;
 import java.io.IOException;
@@ -51,7 +52,7 @@ class ImageTableTest {
     assertThat(parts.train().people()).isEqualTo(10);
     assertThat(parts.train().cell(0, "site")).isEqualTo("north");
     assertThat(parts.test().cell(19, "patient")).isEqualTo("test14");
-    assertThat(parts.notes()).noneMatch(note -> note.contains("Skipped"));
+    assertThat(parts.notes()).map(Diagnostic::toString).noneMatch(note -> note.contains("Skipped"));
   }
 
   @Test
@@ -59,7 +60,7 @@ class ImageTableTest {
     classFolders("train", 19);
     Files.writeString(directory.resolve("broken.xlsx"), "PK");
 
-    assertThat(String.join(" ", read().notes()))
+    assertThat(read().notes().toString())
         .contains("No table lists all 20 images", "non-image file (broken.xlsx)");
   }
 

@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
@@ -38,7 +39,8 @@ class LabelLeaksTest {
   }
 
   private static String leaks(Dataset data) {
-    return String.join("\n", LabelLeaks.in(data, data.features()));
+    return String.join(
+        "\n", LabelLeaks.in(data, data.features()).stream().map(Diagnostic::toString).toList());
   }
 
   @Test
@@ -127,6 +129,7 @@ class LabelLeaksTest {
                     5 - i % 2,
                     i % 2);
     assertThat(table("score,subtype,bmi_group,a,b,label", 400, row).proposal().notes())
+        .map(Diagnostic::toString)
         .filteredOn(note -> note.startsWith("Warning: "))
         .satisfiesExactlyInAnyOrder(
             note -> assertThat(note).contains("in bmi_group.", "'gaps: [-2147483648]'"),

@@ -103,7 +103,8 @@ class MappingTest {
     String options = advised("columns", failure(export, ""));
     assertThat(options).isEqualTo("columns: {years: age, lab.CRP: crp}\n");
     options += advised("classes", failure(export, options));
-    options += advised("words", SchemaSkew.unknownWords(read(export, options), run).getFirst());
+    options +=
+        advised("words", SchemaSkew.unknownWords(read(export, options), run).getFirst().text());
 
     Dataset mapped = read(export, options);
     assertThat(inputs(mapped.preprocessPrivately(run, input()))).isEqualTo(expected);
@@ -116,7 +117,7 @@ class MappingTest {
   @Test
   void adviceGuessesNothingWithoutEvidence() throws IOException {
     Dataset coded = read(text -> text.replace(",f,", ",2,").replace(",m,", ",1,"), "");
-    assertThat(SchemaSkew.unknownWords(coded, run).getFirst())
+    assertThat(SchemaSkew.unknownWords(coded, run).getFirst().text())
         .contains("'words: {sex: {1: WORD, 2: WORD}}'");
     assertThat(failure(text -> text.replace("crp", "cost").replace(".5", "00"), ""))
         .contains("'columns: {YOUR_TITLE: crp}'", "'missing: [crp]'");

@@ -3,6 +3,7 @@ package io.coppice.learning.data.table;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -70,12 +71,12 @@ class PeoplesTablesTest {
                 .map(PeoplesTablesTest::described)
                 .collect(Collectors.joining(", ")))
         .isEqualTo(columns);
-    List<String> notes = new ArrayList<>(parts.notes());
+    List<Diagnostic> notes = new ArrayList<>(parts.notes());
     notes.addAll(proposal.notes());
     if (told == null) {
       assertThat(notes).isEmpty();
     } else {
-      assertThat(notes).anySatisfy(note -> assertThat(note).contains(told));
+      assertThat(notes).anySatisfy(note -> assertThat(note).asString().contains(told));
     }
     assertThat(parts.test().preprocess(proposal.spec()).size()).isEqualTo(parts.test().size());
   }
@@ -132,7 +133,7 @@ class PeoplesTablesTest {
         .containsExactly(
             Arrays.stream(numbers.split(", ")).map(Float::valueOf).toArray(Float[]::new));
     assertThat(data.className(0)).isEqualTo("a");
-    assertThat(String.join(" ", data.notes())).contains(told == null ? "" : told);
+    assertThat(data.notes().toString()).contains(told == null ? "" : told);
     assertThat(data.notes()).hasSize(told == null ? 0 : 1);
   }
 
@@ -220,6 +221,7 @@ class PeoplesTablesTest {
                 new Feature.Number("income", 1610, 500, OptionalDouble.empty()),
                 new Feature.Category("work", List.of("home", "office"))));
     assertThat(Datasets.open(directory.resolve("a.csv"), Split.TRAIN).preprocess(run).notes())
+        .map(Diagnostic::toString)
         .containsExactly(
             "Warning: These means are far from the run's, so check for another unit or"
                 + " decimal mark: income (1.65 here, 1610 in the run).",

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -213,6 +214,7 @@ class TablesTest {
         .isCloseTo(-0.5, within(1e-4));
     Dataset words = read(twenty + "5,dear\n");
     assertThat(words.preprocess(spec).notes())
+        .map(Diagnostic::toString)
         .containsExactly("Warning: Skipped 1 of 40 samples, because they have no label.");
   }
 

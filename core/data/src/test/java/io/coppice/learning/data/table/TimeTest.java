@@ -2,6 +2,7 @@ package io.coppice.learning.data.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.partition.Partitioners;
 import io.coppice.learning.data.source.Datasets;
@@ -88,7 +89,9 @@ class TimeTest {
         200,
         row -> time(step.applyAsInt(row), pattern) + "," + step.applyAsInt(row) + ".5," + row % 3);
     assertThat(steps(parts().test())).containsExactlyInAnyOrderElementsOf(range(160, 200));
-    assertThat(parts().notes()).noneMatch(note -> note.startsWith("Warning"));
+    assertThat(parts().notes())
+        .map(Diagnostic::toString)
+        .noneMatch(note -> note.startsWith("Warning"));
   }
 
   private static List<Integer> range(int from, int to) {
@@ -116,9 +119,13 @@ class TimeTest {
         200,
         i -> time(step.applyAsInt(i), pattern) + ";" + step.applyAsInt(i) + ".5;" + i % 2);
     assertThat(steps(parts().test())).hasSameElementsAs(range(160, 200));
-    assertThat(parts().notes()).anyMatch(note -> note.startsWith("The latest fifth is held out"));
+    assertThat(parts().notes())
+        .map(Diagnostic::toString)
+        .anyMatch(note -> note.startsWith("The latest fifth is held out"));
     assertThat(steps(windows())).isEqualTo(range(0, 200));
-    assertThat(windows().notes()).anyMatch(note -> note.contains("a.csv: The rows are sorted"));
+    assertThat(windows().notes())
+        .map(Diagnostic::toString)
+        .anyMatch(note -> note.contains("a.csv: The rows are sorted"));
   }
 
   @Test
@@ -130,7 +137,9 @@ class TimeTest {
         i -> (i == 9 ? "" : time(69_999 - i)) + "," + (69_999 - i) + ".5," + i % 2);
     Dataset data = windows();
     assertThat(steps(data)).isSorted();
-    assertThat(data.notes()).anyMatch(note -> note.startsWith("Warning: 1 of 70,000 rows have no"));
+    assertThat(data.notes())
+        .map(Diagnostic::toString)
+        .anyMatch(note -> note.startsWith("Warning: 1 of 70,000 rows have no"));
     assertThat(data.preprocess(data.spec()).name(0)).isEqualTo("a.csv:69994");
   }
 
@@ -178,7 +187,9 @@ class TimeTest {
     List<Integer> ends = Stream.concat(range(80, 100).stream(), range(180, 200).stream()).toList();
     write("a.csv", "time,x,label", 200, i -> time(i) + "," + i + ".5," + i / 100);
     assertThat(steps(parts().test())).isEqualTo(ends);
-    assertThat(parts().notes()).anyMatch(note -> note.contains("too good"));
+    assertThat(parts().notes())
+        .map(Diagnostic::toString)
+        .anyMatch(note -> note.contains("too good"));
     write(
         "a.csv", "time,area,x,label", 200, i -> time(i) + "," + i / 100 + "," + i + ".5," + i % 2);
     assertThat(
@@ -199,10 +210,12 @@ class TimeTest {
     IntFunction<String> slow = i -> Math.sin(i / 9.0) + "," + Math.cos(i / 7.0) + "," + i / 20 % 2;
     write("train.csv", "a,b,label", 200, slow);
     assertThat(parts().notes())
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: Neighbouring rows are similar"));
     write("train.csv", "time,a,b,label", 100, i -> time(2 * i) + "," + slow.apply(2 * i));
     write("test.csv", "time,a,b,label", 30, i -> time(6 * i + 1) + "," + slow.apply(6 * i + 1));
     assertThat(parts().notes())
+        .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: 30 of 30 test rows lie between"));
   }
 

@@ -2,6 +2,7 @@ package io.coppice.run.algorithm.solve;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.export.TrainedModel;
@@ -249,23 +250,29 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public List<String> remarks(RunDefinition run, TrainedModel model) {
-    List<String> remarks = new ArrayList<>();
+  public List<Diagnostic> remarks(RunDefinition run, TrainedModel model) {
+    List<Diagnostic> remarks = new ArrayList<>();
     LinearDiscriminant head = new LinearDiscriminant(run.architecture().stack());
     if (model.round() >= 0 && ImportedNetwork.isInitial(run, head.weight(), model.parameters())) {
       remarks.add(
-          "The run has not changed the head: it ended early, had no new images, or got impossible sums.");
+          Diagnostic.warning(
+              "head-unchanged",
+              "The run has not changed the head: it ended early, had no new images, or got impossible sums."));
     }
     if (model.maskVersion() > 0 && model.mask().density() == 1) {
-      remarks.add("The run has cut nothing: the sums of round 0 were impossible.");
+      remarks.add(
+          Diagnostic.warning(
+              "nothing-pruned", "The run has cut nothing: the sums of round 0 were impossible."));
     }
     List<String> unseen =
         head.unseen(model.parameters()).mapToObj(run.dataSpec().classes()::get).toList();
     if (!unseen.isEmpty()) {
       remarks.add(
-          "The model never answers %s: no agent has such images%s."
-              .formatted(
-                  Figures.list(unseen, 10), run.isPrivate() ? " of at least five people" : ""));
+          Diagnostic.warning(
+              "unseen-classes",
+              "The model never answers %s: no agent has such images%s.",
+              Figures.list(unseen, 10),
+              run.isPrivate() ? " of at least five people" : ""));
     }
     return remarks;
   }

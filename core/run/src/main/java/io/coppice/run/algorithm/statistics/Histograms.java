@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.statistics;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.statistics.NoisyHistograms;
@@ -102,7 +103,9 @@ public final class Histograms extends SumAlgorithm {
   public String describe(RunDefinition run, List<long[]> totals) {
     NoisyHistograms.Result found = read(run, totals);
     return "The histograms count about %,d people, with noise. %s"
-        .formatted(found.people(), String.join(" ", found.proposal().notes()))
+        .formatted(
+            found.people(),
+            String.join(" ", found.proposal().notes().stream().map(Diagnostic::toString).toList()))
         .strip();
   }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Csv;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.TextTable;
 import io.coppice.learning.data.Notation;
@@ -84,7 +85,9 @@ public record StatisticsReport(TableStatistics statistics) {
   }
 
   private List<String> caveats() {
-    return Stream.concat(Stream.of(ROUNDING.split("(?<=\\.) ")), statistics.caveats().stream())
+    return Stream.concat(
+            Stream.of(ROUNDING.split("(?<=\\.) ")),
+            statistics.caveats().stream().map(Diagnostic::toString))
         .toList();
   }
 

@@ -1,0 +1,117 @@
+package io.coppice.common;
+
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * A warning or a note for a person. Programs decide by its severity and code, because the wording
+ * may change between versions. Immutable.
+ *
+ * @param code the kind of a warning, such as {@code target-leakage}; {@code info} for a note
+ * @param message what was found. {@link #ITEMS} marks the place of the items, if there are any
+ * @param items the columns or files that share this cause
+ * @param remedy what to do, unless the message says it
+ */
+public record Diagnostic(
+    Severity severity, String code, String message, List<String> items, Optional<String> remedy) {
+
+  /** The placeholder that {@link #text} replaces by the items. */
+  public static final String ITEMS = "{items}";
+
+  /** In characters, so that a table with a hundred columns does not fill the screen. */
+  private static final int MAX_LIST_WIDTH = 130;
+
+  /** How much attention a diagnostic needs, in ascending order. */
+  public enum Severity {
+    /** Explains what happens. Commands may hide it. */
+    INFO,
+    /** Data are lost, or a result could be wrong. */
+    WARNING
+  }
+
+  public Diagnostic {
+    items = List.copyOf(items);
+  }
+
+  /** A warning. The message is formatted only if there are arguments. */
+  public static Diagnostic warning(String code, String format, Object... arguments) {
+    return new Diagnostic(
+        Severity.WARNING,
+        code,
+        Preconditions.format(format, arguments),
+        List.of(),
+        Optional.empty());
+  }
+
+  /** A note. The message is formatted only if there are arguments. */
+  public static Diagnostic info(String format, Object... arguments) {
+    return new Diagnostic(
+        Severity.INFO,
+        "info",
+        Preconditions.format(format, arguments),
+        List.of(),
+        Optional.empty());
+  }
+
+  /** A warning if the finding is serious, and otherwise a note. */
+  public static Diagnostic warningOrInfo(
+      boolean isSerious, String code, String format, Object... arguments) {
+    return isSerious ? warning(code, format, arguments) : info(format, arguments);
+  }
+
+  /** A copy with further items, each once. */
+  public Diagnostic withItems(Collection<String> more) {
+    return new Diagnostic(
+        severity,
+        code,
+        message,
+        Stream.concat(items.stream(), more.stream()).distinct().toList(),
+        remedy);
+  }
+
+  /** A copy that ends with advice. */
+  public Diagnostic withRemedy(String format, Object... arguments) {
+    return new Diagnostic(
+        severity, code, message, items, Optional.of(Preconditions.format(format, arguments)));
+  }
+
+  /** A copy whose message starts with its subject, such as a run. */
+  public Diagnostic about(String subject) {
+    return new Diagnostic(severity, code, subject + ": " + message, items, remedy);
+  }
+
+  public boolean isWarning() {
+    return severity == Severity.WARNING;
+  }
+
+  /** The message with its first items, and the remedy. */
+  public String text() {
+    return (items.isEmpty()
+            ? message
+            : message.replace(ITEMS, Figures.brief(items, MAX_LIST_WIDTH)))
+        + remedy.map(advice -> " " + advice).orElse("");
+  }
+
+  /** The fields in JSON: severity, code, the {@link #text} as message, and any items. */
+  public Map<String, Object> toMap() {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("severity", severity.name().toLowerCase(Locale.ROOT));
+    fields.put("code", code);
+    fields.put("message", text());
+    if (!items.isEmpty()) {
+      fields.put("items", items);
+    }
+    return fields;
+  }
+
+  /** The line for a terminal or a log file. */
+  @Override
+  public String toString() {
+    return isWarning() ? "Warning: " + text() : text();
+  }
+}
