@@ -17,6 +17,7 @@ import io.coppice.run.model.RunFollower.Start;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
+import io.coppice.run.validation.Steering;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.CostCoefficients;
@@ -25,11 +26,14 @@ import io.coppice.schemas.MaskDecisionFigures;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -227,7 +231,8 @@ final class RunPublisher extends RunWorker {
   }
 
   private boolean needsCheckpoint(int round) {
-    int distance = Math.min(CHECKPOINT_DISTANCE, run.definition().getCheckpointEvery());
+    int every = run.definition().getCheckpointEvery();
+    int distance = run.isSteered() ? every : Math.min(CHECKPOINT_DISTANCE, every);
     return round > follower.state().lastRound() || round - newestCheckpointRound() >= distance;
   }
 
@@ -259,6 +264,15 @@ final class RunPublisher extends RunWorker {
     if (mask != null) {
       mask.setDigest(ContentDigest.of(mask));
       writer.sendByRun(Topic.MASKS, log.serdes().masks, run.id(), mask);
+      if (Steering.ends(run, mask)) {
+        String reason = "the partners' validation error has stopped falling";
+        writer.sendByRun(
+            Topic.COMMANDS,
+            log.serdes().commands,
+            run.id(),
+            new RunCommand(
+                run.id(), RunAction.FINISH, reason, CentralEvaluator.NAME, Instant.now(), ""));
+      }
     }
     for (CheckpointShard shard : checkpoint) {
       writer.sendByShard(

@@ -21,6 +21,7 @@ import io.coppice.run.ledger.PrunerChoice;
 import io.coppice.run.ledger.RunProgress;
 import io.coppice.run.ledger.RunState;
 import io.coppice.run.ledger.Status;
+import io.coppice.run.validation.Steering;
 import io.coppice.run.view.EventText;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentExcluded;
@@ -179,7 +180,9 @@ final class RunCoordinator {
         }
       }
       case WAITING_FOR_MASK -> {
-        if (mask.getVersion() == run.maskVersionIn(state.round() + 1)) {
+        // A mask that ends the run comes in one transaction with the command to finish.
+        if (mask.getVersion() == run.maskVersionIn(state.round() + 1)
+            && !Steering.ends(run, mask)) {
           open(at);
         }
       }

@@ -101,7 +101,7 @@ public final class RoundReader implements AutoCloseable {
     }
     Optional<List<AggregateShard>> delta = shards(deltas, round, mask.getActiveParameters());
     Optional<List<AggregateShard>> upload =
-        shards(uploads, round, closed.getImportance() ? run.layout().size() : 0);
+        shards(uploads, round, closed.getImportance() ? run.uploadValues() : 0);
     if (delta.isEmpty() || upload.isEmpty()) {
       return ends("the aggregate of round " + round + " is not complete");
     }

@@ -190,6 +190,11 @@ public record RunDefinition(
     return algorithm().mostValues(this);
   }
 
+  /** The length of an upload for a mask decision. */
+  public int uploadValues() {
+    return algorithm().uploadValues(this);
+  }
+
   /** How large the updates of a round may be. */
   public UpdateLimits limits(int round) {
     return algorithm().limits(this, round);
@@ -564,7 +569,7 @@ public record RunDefinition(
 
   /** Whether agents upload something for a mask decision after this round. */
   public boolean uploadsIn(int round) {
-    return upload() != DecisionUpload.NOTHING && decisions().contains(round);
+    return (isSteered() || upload() != DecisionUpload.NOTHING) && decisions().contains(round);
   }
 
   private boolean prunesNothing() {
@@ -655,8 +660,11 @@ public record RunDefinition(
     return list.stream().mapToDouble(Double::doubleValue).toArray();
   }
 
+  /** The scheduled step size. In a steered run, it falls linearly to 0 in the second half. */
   public double learningRate(int round) {
-    return definition.getTraining().getLearningRate()
+    double schedule = isSteered() ? Math.min(1, 2 - 2.0 * round / definition.getRounds()) : 1;
+    return schedule
+        * definition.getTraining().getLearningRate()
         * StrictMath.pow(definition.getTraining().getLearningRateDecay(), Math.max(round, 0));
   }
 

@@ -6,7 +6,7 @@ import io.coppice.learning.model.Shards;
  * Number of values in an update, and how they are cut into shards.
  *
  * @param deltaValues length of the vector that all readers apply, such as the active parameters
- * @param importanceValues number of all parameters; 0 if the round needs no importance
+ * @param importanceValues length of the upload for a mask decision; 0 if the round needs none
  */
 public record UpdateShape(Shards shards, int deltaValues, int importanceValues) {
 

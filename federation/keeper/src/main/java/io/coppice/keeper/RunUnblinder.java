@@ -131,7 +131,8 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       writer = openWriter;
       follower = openFollower;
       memory = KeeperMemory.read(file).orElse(null);
-      verifier = identity.verifies() ? new LiveVerifier(log, run) : null;
+      // Consent to a steered run rests on the rule behind its decisions.
+      verifier = identity.verifies() || run.isSteered() ? new LiveVerifier(log, run) : null;
       while (!stopped && !isFinished()) {
         follower.poll(POLL);
         if (follower.hasReadHistory() && !follower.state().isOver()) {

@@ -22,27 +22,18 @@ final class Networks {
   /** By name, the layers for an input shape and a number of classes. */
   static final Map<String, BiFunction<Shape, Integer, List<LayerSpec>>> BY_NAME =
       new TreeMap<>(
-          Map.of(
-              "conv2",
-              Networks::conv2,
-              "conv4",
-              Networks::conv4,
-              "dscnn",
-              Networks::dscnn,
-              "lenet5",
-              Networks::lenet5,
-              "logistic",
-              Networks::logistic,
-              "mlp",
-              Networks::mlp,
-              "resnet18",
-              Networks::resnet18,
-              "shallow",
-              Networks::shallow,
-              "tabular",
-              Networks::tabular,
-              "vgg11",
-              Networks::vgg11));
+          Map.ofEntries(
+              Map.entry("conv2", Networks::conv2),
+              Map.entry("conv4", Networks::conv4),
+              Map.entry("dscnn", Networks::dscnn),
+              Map.entry("elastic", Networks::elastic),
+              Map.entry("lenet5", Networks::lenet5),
+              Map.entry("logistic", Networks::logistic),
+              Map.entry("mlp", Networks::mlp),
+              Map.entry("resnet18", Networks::resnet18),
+              Map.entry("shallow", Networks::shallow),
+              Map.entry("tabular", Networks::tabular),
+              Map.entry("vgg11", Networks::vgg11)));
 
   private static final KaimingNormal RESNET = new KaimingNormal(Fan.OUT);
 
@@ -205,7 +196,12 @@ final class Networks {
 
   /** For tables with ramps. These already bend each column, so small layers are enough. */
   private static List<LayerSpec> tabular(Shape input, int classes) {
-    return perceptron(64, 32, classes);
+    return perceptron(64, 32, classes, KaimingUniform.DEFAULT);
+  }
+
+  /** The widest network that a run on a table may grow into. Its mask leaves the neurons in use. */
+  private static List<LayerSpec> elastic(Shape input, int classes) {
+    return perceptron(128, 128, classes, new KaimingUniform(0, Fan.IN));
   }
 
   /** For tables under differential privacy, where each further weight gets its own noise. */
@@ -219,16 +215,17 @@ final class Networks {
 
   /** LeNet-300-100 (LeCun et al., 1998) with ReLU. */
   private static List<LayerSpec> mlp(Shape input, int classes) {
-    return perceptron(300, 100, classes);
+    return perceptron(300, 100, classes, KaimingUniform.DEFAULT);
   }
 
-  private static List<LayerSpec> perceptron(int first, int second, int classes) {
+  private static List<LayerSpec> perceptron(
+      int first, int second, int classes, Initialisation weights) {
     return List.of(
         new Flatten(),
-        new Linear("fc1", first, KaimingUniform.DEFAULT),
+        new Linear("fc1", first, weights),
         new Relu(),
-        new Linear("fc2", second, KaimingUniform.DEFAULT),
+        new Linear("fc2", second, weights),
         new Relu(),
-        new Linear("fc3", classes, KaimingUniform.DEFAULT));
+        new Linear("fc3", classes, weights));
   }
 }

@@ -131,6 +131,13 @@ public final class CompactStack {
     return left;
   }
 
+  /** The inverse of {@link #parameters}: writes those that are left into the full network's. */
+  public void store(float[] left, float[] full) {
+    for (int i = 0; i < left.length; i++) {
+      full[sources[i]] = left[i];
+    }
+  }
+
   /**
    * Active values of the full network, 0 for those of cut units.
    *

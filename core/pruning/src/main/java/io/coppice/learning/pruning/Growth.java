@@ -68,6 +68,16 @@ public final class Growth {
    * units that start silent learn almost nothing.
    */
   public static float[] withUnits(float[] parameters, Architecture network, long seed) {
+    return withUnits(parameters, network, seed, NEW_PERCENT);
+  }
+
+  /** Puts new units in the place of all cut ones, so that a later mask can switch them on. */
+  public static float[] withAllUnits(float[] parameters, Architecture network, long seed) {
+    return withUnits(parameters, network, seed, 100);
+  }
+
+  private static float[] withUnits(
+      float[] parameters, Architecture network, long seed, int percent) {
     Units units = Units.of(network.stack());
     UnitMasks masks = new UnitMasks(units, network.layout());
     BitSet old = masks.active(Mask.ofNonZero(network.layout(), parameters));
@@ -75,7 +85,7 @@ public final class Growth {
     for (Units.Group group : units.groups()) {
       Arrays.stream(group.units())
           .filter(unit -> !old.get(unit))
-          .limit(Math.ceilDiv(group.units().length * NEW_PERCENT, 100))
+          .limit(Math.ceilDiv(group.units().length * percent, 100))
           .forEach(wanted::set);
     }
     float[] fresh = marked(InitialParameters.of(network, seed), masks.mask(units.filled(wanted)));

@@ -4,6 +4,7 @@ import io.coppice.learning.model.Mask;
 import io.coppice.learning.model.ParameterLayout;
 import io.coppice.learning.model.ParameterTensor;
 import io.coppice.learning.model.ParameterTensor.Role;
+import io.coppice.learning.nn.LayerStack;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -59,6 +60,18 @@ public record UnitMasks(Units units, ParameterLayout layout) {
         .filter(layer -> layer.name().equals(weight.layer()))
         .findFirst()
         .orElseThrow();
+  }
+
+  /** The mask that leaves only the first {@code width} units of each hidden layer. */
+  public static Mask ofWidth(LayerStack stack, int width) {
+    Units units = Units.of(stack);
+    BitSet active = new BitSet();
+    for (Units.Group group : units.groups()) {
+      Arrays.stream(group.units())
+          .limit(group.fixed() ? Long.MAX_VALUE : width)
+          .forEach(active::set);
+    }
+    return new UnitMasks(units, stack.layout()).mask(active);
   }
 
   /** The mask that cuts all other units. */

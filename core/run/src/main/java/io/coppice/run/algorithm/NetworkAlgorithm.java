@@ -61,7 +61,7 @@ public abstract class NetworkAlgorithm implements Algorithm {
   @Override
   public UpdateShape shape(RunDefinition run, int round, MaskPublished mask) {
     return new UpdateShape(
-        run.shards(), mask.getActiveParameters(), run.uploadsIn(round) ? run.layout().size() : 0);
+        run.shards(), mask.getActiveParameters(), run.uploadsIn(round) ? uploadValues(run) : 0);
   }
 
   /** Noise protects against any scaling, and would not hide a refusal. */

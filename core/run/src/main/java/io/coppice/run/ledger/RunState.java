@@ -599,7 +599,8 @@ public final class RunState {
     expect(
         closed.getDeltaShards() >= 1
             && closed.getDeltaShards() <= most
-            && closed.getImportanceShards() == (closed.getImportance() ? most : 0),
+            && closed.getImportanceShards()
+                == (closed.getImportance() ? run.shards().count(run.uploadValues()) : 0),
         "deltaShards",
         "A round of the run does not have %d delta and %d importance shards.",
         closed.getDeltaShards(),

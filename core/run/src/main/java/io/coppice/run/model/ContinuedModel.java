@@ -101,6 +101,13 @@ public final class ContinuedModel {
       return parameters;
     }
     parameters = Growth.withClasses(parameters, earlier.layout(), network.get().layout());
+    if (RunDefinition.isSteered(run)) {
+      checkArgument(
+          earlier.isSteered(),
+          "its model may have trained on the rows that %s validates with",
+          run.getAlgorithm());
+      return Growth.withAllUnits(parameters, network.get(), run.getSeed());
+    }
     return run.getPruning().getPolicy().equals(UnitPruning.NAME)
         ? Growth.withUnits(parameters, network.get(), run.getSeed())
         : parameters;

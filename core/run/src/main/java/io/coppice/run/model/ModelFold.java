@@ -344,7 +344,7 @@ public final class ModelFold {
     Parts importance = importances.get(round.getRound());
     boolean uploaded =
         !round.getImportance()
-            || (importance != null && importance.isComplete(round, run.layout().size()));
+            || (importance != null && importance.isComplete(round, run.uploadValues()));
     return uploaded
         && (!(isProbed() || isProposal())
             || round.getContributors().stream()

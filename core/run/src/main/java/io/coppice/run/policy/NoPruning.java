@@ -1,9 +1,15 @@
 package io.coppice.run.policy;
 
+import io.coppice.learning.model.Mask;
 import io.coppice.run.RunDefinition;
+import io.coppice.schemas.DecisionSchedule;
+import io.coppice.schemas.TrainingRun;
 
 /** Federated averaging (FedAvg): the mask never changes. */
 public final class NoPruning extends UndecidedPolicy {
+
+  /** A steered run keeps its width, but validation still decides its learning rate and its end. */
+  private static final MaskPolicy STEERED = new WidthPolicy();
 
   @Override
   public String name() {
@@ -13,5 +19,22 @@ public final class NoPruning extends UndecidedPolicy {
   @Override
   public String summary() {
     return "federated averaging (FedAvg), nothing is pruned";
+  }
+
+  @Override
+  public DecisionSchedule schedule(TrainingRun run) {
+    return RunDefinition.isSteered(run) ? STEERED.schedule(run) : super.schedule(run);
+  }
+
+  @Override
+  public Mask initialMask(RunDefinition run, float[] parameters) {
+    return run.isSteered()
+        ? STEERED.initialMask(run, parameters)
+        : super.initialMask(run, parameters);
+  }
+
+  @Override
+  public Decider begin(RunDefinition run) {
+    return run.isSteered() ? STEERED.begin(run) : super.begin(run);
   }
 }

@@ -109,7 +109,7 @@ final class LocalWork implements ClientWork {
                   () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
           double seconds = ClientUpdate.secondsSince(start);
           int steps = update.steps();
-          checkSpeed(steps, seconds, turn);
+          checkSpeed(steps, training.getLocalSteps(), seconds, turn);
           long weight = Math.max(1, weight() * steps / training.getLocalSteps());
           choices = trainer.choices();
           double decay = run.weightDecay(round) * steps / training.getLocalSteps();
@@ -127,8 +127,7 @@ final class LocalWork implements ClientWork {
         });
   }
 
-  private void checkSpeed(int steps, double seconds, Turn turn) {
-    int all = training.getLocalSteps();
+  static void checkSpeed(int steps, int all, double seconds, Turn turn) {
     if (steps < all) {
       turn.tooSlow(
           "it trained %d of %d steps; all would take %s"

@@ -1,0 +1,98 @@
+package io.coppice.run.algorithm.fedavg;
+
+import io.coppice.run.AgentData;
+import io.coppice.run.ClientWork;
+import io.coppice.run.Device;
+import io.coppice.run.Disclosure;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.Problems;
+import io.coppice.run.RunDefinition;
+import io.coppice.run.UpdateLimits;
+import io.coppice.run.algorithm.NetworkAlgorithm;
+import io.coppice.run.policy.WidthPolicy;
+import io.coppice.run.validation.ValidationSums;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+
+/**
+ * Federated averaging for tables, with large but clipped steps. In each round, agents also sum the
+ * model's errors on rows that they hold out. Those decide the width, the learning rate and the end.
+ */
+public final class TableFedAvg extends NetworkAlgorithm {
+
+  public static final String NETWORK = "elastic";
+
+  @Override
+  public String name() {
+    return RunDefinition.TABLE_ALGORITHM;
+  }
+
+  @Override
+  public Disclosure disclosure() {
+    return Disclosure.POOLED_SUMS;
+  }
+
+  @Override
+  public void check(RunDefinition run, Problems problems) {
+    super.check(run, problems);
+    TrainingRun definition = run.definition();
+    PruningPolicy pruning = definition.getPruning();
+    problems.expect(
+        ImportedNetwork.isBuiltIn(definition)
+            && definition.getArchitecture().getNetwork().equals(NETWORK)
+            && !run.dataSpec().columns().isEmpty(),
+        "model.network",
+        "Algorithm %s needs a table and the network %s; use fedavg for others.",
+        name(),
+        NETWORK);
+    problems.expect(
+        List.of(WidthPolicy.NAME, RunDefinition.NO_PRUNING).contains(pruning.getPolicy())
+            && definition.getInitialPruning() == null
+            && definition.getStart() == null,
+        "pruning.policy",
+        "Algorithm %s needs pruning.policy width or none, without pruning.initial; use fedavg for others.",
+        name());
+    problems.expect(
+        pruning.getWidth() != null
+            && pruning.getMaxWidth() != null
+            && pruning.getWidth() <= pruning.getMaxWidth(),
+        "pruning.width",
+        "pruning.width is %s; it must be at most pruning.max-width, %s.",
+        pruning.getWidth(),
+        pruning.getMaxWidth());
+    problems.expect(
+        definition.getEvaluation().getPatience() == 0,
+        "evaluation.patience",
+        "With algorithm %s, the partners' validation ends the run; leave evaluation.patience out.",
+        name());
+    problems.expect(
+        List.of(TensorEncoding.FLOAT32, TensorEncoding.INT64)
+            .contains(run.encoding(ShardKind.IMPORTANCE)),
+        "encoding.importance",
+        "Algorithm %s needs exact validation sums; leave encoding.importance out.",
+        name());
+  }
+
+  @Override
+  public void refuse(TrainingRun run, Problems problems) {
+    SumRules.check(run, problems);
+  }
+
+  @Override
+  public int uploadValues(RunDefinition run) {
+    return ValidationSums.LENGTH;
+  }
+
+  @Override
+  public UpdateLimits limits(RunDefinition run, int round) {
+    return new FedAvg().limits(run, round);
+  }
+
+  @Override
+  public ClientWork client(RunDefinition run, String agentId, AgentData data, Device device) {
+    return new TableWork(run, agentId, data, device);
+  }
+}

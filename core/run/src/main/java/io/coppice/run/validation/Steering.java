@@ -1,0 +1,94 @@
+package io.coppice.run.validation;
+
+import io.coppice.run.RunDefinition;
+import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.PruningPolicy;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * How the next round of a {@linkplain RunDefinition#isSteered steered} run trains. It travels in
+ * the figures of a mask, so keepers and audit recompute it like any other mask decision.
+ *
+ * @param width neurons in each hidden layer
+ * @param rate factor on the scheduled learning rate, from 0 to 1; 0 ends the run
+ * @param sums of the round before; empty if they say nothing
+ */
+public record Steering(int width, double rate, Validity validity, Optional<ValidationSums> sums) {
+
+  /** The width may change in this share of the rounds. The rest is for settling. */
+  private static final double SIZING_SHARE = 0.6;
+
+  /** What a round's validation sums were worth. */
+  public enum Validity {
+    VALID,
+    /** A partner has too few people to hold some out. */
+    TOO_FEW,
+    /** Honest agents cannot have sent them. */
+    IMPOSSIBLE;
+
+    /** As a mask's {@code stopReason}. */
+    public String word() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /** Reads a mask. Whatever it claims, width and rate stay within the definition's limits. */
+  public static Steering of(RunDefinition run, MaskPublished mask) {
+    Map<String, Double> figures = new HashMap<>();
+    mask.getFigures().stream()
+        .filter(figure -> Double.isFinite(figure.getValue()))
+        .forEach(figure -> figures.put(figure.getName(), figure.getValue()));
+    PruningPolicy limits = run.definition().getPruning();
+    String reason = mask.getDecision() == null ? "" : mask.getDecision().getStopReason();
+    ValidationSums sums =
+        new ValidationSums(
+            figures.getOrDefault("agents", 0.0).intValue(),
+            figures.getOrDefault("error", 0.0),
+            figures.getOrDefault("half_error", 0.0),
+            figures.getOrDefault("guess_error", 0.0));
+    return new Steering(
+        Math.clamp(
+            figures.getOrDefault("width", (double) limits.getWidth()).longValue(),
+            2,
+            limits.getMaxWidth()),
+        Math.clamp(figures.getOrDefault("rate", 1.0), 0, 1),
+        Stream.of(Validity.values())
+            .filter(one -> one.word().equals(reason))
+            .findAny()
+            .orElse(Validity.VALID),
+        Optional.of(sums).filter(found -> found.guessError() > 0));
+  }
+
+  /** The figures that {@link #of} reads. */
+  public Map<String, Double> figures() {
+    Map<String, Double> figures = new HashMap<>(Map.of("width", (double) width, "rate", rate));
+    sums.ifPresent(
+        found ->
+            figures.putAll(
+                Map.of(
+                    "agents",
+                    (double) found.agents(),
+                    "error",
+                    found.error(),
+                    "half_error",
+                    found.halfError(),
+                    "guess_error",
+                    found.guessError())));
+    return figures;
+  }
+
+  /** Whether a mask of any run says that no further round should open. */
+  public static boolean ends(RunDefinition run, MaskPublished mask) {
+    return run.isSteered() && of(run, mask).rate == 0;
+  }
+
+  /** Whether the width may still change after a round. */
+  public static boolean maySize(RunDefinition run, int round) {
+    return !run.definition().getPruning().getPolicy().equals(RunDefinition.NO_PRUNING)
+        && round < SIZING_SHARE * run.definition().getRounds();
+  }
+}
