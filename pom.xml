@@ -60,8 +60,6 @@
     <!-- With -Dtest and -am, Maven visits modules that lack the test. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
 
-    <!-- deploy/docker/Dockerfile builds without them. -->
-    <compiler.checks>-XepDisableAllWarnings</compiler.checks>
 
     <avro.version>1.12.2</avro.version>
     <archunit.version>1.5.1</archunit.version>
@@ -75,7 +73,7 @@
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>1.35.0</google-java-format.version>
     <jackson.version>2.21.9</jackson.version>
-    <jline.version>3.30.6</jline.version>
+    <jline.version>3.30.14</jline.version>
     <jmh.version>1.37</jmh.version>
     <jqwik.version>1.9.3</jqwik.version>
     <kafka.version>4.3.1</kafka.version>
@@ -459,8 +457,13 @@
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.5.7-9</version>
+        <version>1.5.7-17</version>
         <classifier>${zstd.platform}</classifier>
+      </dependency>
+      <dependency>
+        <groupId>at.yawk.lz4</groupId>
+        <artifactId>lz4-java</artifactId>
+        <version>1.11.2</version> <!-- Kafka's lacks security fixes -->
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>
@@ -538,19 +541,6 @@
     </dependencies>
   </dependencyManagement>
 
-  <dependencies>
-    <dependency>
-      <groupId>org.junit.jupiter</groupId>
-      <artifactId>junit-jupiter</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.assertj</groupId>
-      <artifactId>assertj-core</artifactId>
-      <scope>test</scope>
-    </dependency>
-  </dependencies>
-
   <build>
     <pluginManagement>
       <plugins>
@@ -584,37 +574,19 @@
           <artifactId>avro-maven-plugin</artifactId>
           <version>${avro.version}</version>
         </plugin>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-antrun-plugin</artifactId>
+          <version>3.1.0</version>
+        </plugin>
       </plugins>
     </pluginManagement>
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.6.2</version>
-        <executions>
-          <execution>
-            <id>requirements</id>
-            <goals>
-              <goal>enforce</goal>
-            </goals>
-            <configuration>
-              <rules>
-                <requireJavaVersion>
-                  <version>[25,)</version>
-                  <message>Coppice is built with JDK 25 or newer: run ./mvnw, which finds or downloads one, or point JAVA_HOME at it.</message>
-                </requireJavaVersion>
-              </rules>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.15.0</version>
         <configuration>
-          <!-- As a plugin of javac, Error Prone would be loaded again for each module's code and tests. -->
-          <compilerId>javac-with-errorprone</compilerId>
           <parameters>true</parameters>
           <showWarnings>true</showWarnings>
           <compilerArgs>
@@ -623,25 +595,9 @@
             <arg>jdk.incubator.vector</arg>
             <!-- Otherwise each program links its concatenations at run time, which slows its start. -->
             <arg>-XDstringConcat=inline</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-XepExcludedPaths:.*/target/.*</arg>
-            <arg>${compiler.checks}</arg>
           </compilerArgs>
           <annotationProcessorPathsUseDepMgmt>true</annotationProcessorPathsUseDepMgmt>
         </configuration>
-        <dependencies>
-          <dependency>
-            <groupId>org.codehaus.plexus</groupId>
-            <artifactId>plexus-compiler-javac-errorprone</artifactId>
-            <version>2.16.2</version>
-          </dependency>
-          <dependency>
-            <groupId>com.google.errorprone</groupId>
-            <artifactId>error_prone_core</artifactId>
-            <version>${errorprone.version}</version>
-          </dependency>
-        </dependencies>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -657,6 +613,8 @@
           <environmentVariables>
             <!-- One thread per agent, because agents run in parallel (docs/architecture.md). -->
             <OMP_NUM_THREADS>1</OMP_NUM_THREADS>
+            <!-- The launcher must not replace the classes of running tests. -->
+            <COPPICE_BUILD>no</COPPICE_BUILD>
           </environmentVariables>
         </configuration>
       </plugin>
@@ -682,6 +640,109 @@
   </build>
 
   <profiles>
+    <!-- Tests and checks. The launcher and the images build with -Dmaven.test.skip, and download none of this. -->
+    <profile>
+      <id>with-tests</id>
+      <activation>
+        <property><name>!maven.test.skip</name></property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>org.junit.jupiter</groupId>
+          <artifactId>junit-jupiter</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.assertj</groupId>
+          <artifactId>assertj-core</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>net.jqwik</groupId>
+          <artifactId>jqwik</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <version>3.6.2</version>
+            <executions>
+              <execution>
+                <id>requirements</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <requireJavaVersion>
+                      <version>[25,)</version>
+                      <message>Coppice is built with JDK 25 or newer: run ./mvnw, which finds or downloads one, or point JAVA_HOME at it.</message>
+                    </requireJavaVersion>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <!-- As a plugin of javac, Error Prone would be loaded again for each module's code and tests. -->
+              <compilerId>javac-with-errorprone</compilerId>
+              <compilerArgs combine.children="append">
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-XepExcludedPaths:.*/target/.*</arg>
+                <arg>-XepDisableAllWarnings</arg>
+              </compilerArgs>
+            </configuration>
+            <dependencies>
+              <dependency>
+                <groupId>org.codehaus.plexus</groupId>
+                <artifactId>plexus-compiler-javac-errorprone</artifactId>
+                <version>2.16.2</version>
+              </dependency>
+              <dependency>
+                <groupId>com.google.errorprone</groupId>
+                <artifactId>error_prone_core</artifactId>
+                <version>${errorprone.version}</version>
+              </dependency>
+            </dependencies>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>without-tests</id>
+      <activation>
+        <property><name>maven.test.skip</name></property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <!-- Maven still resolves our test jars, so it gets empty ones. -->
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-jar-plugin</artifactId>
+            <configuration>
+              <skip>false</skip>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- Takes native libraries only for the machine that builds. With oneDNN, ND4J is faster. -->
     <profile>
       <id>linux-x86_64</id>

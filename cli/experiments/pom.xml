@@ -27,11 +27,6 @@
       <artifactId>coppice-partner</artifactId>
     </dependency>
     <dependency>
-      <groupId>net.jqwik</groupId>
-      <artifactId>jqwik</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-schemas</artifactId>
       <type>test-jar</type>

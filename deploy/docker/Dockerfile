@@ -17,7 +17,7 @@ RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing
       arm64) platform=linux-arm64 other=linux-x86_64 ;; \
       *) echo "Coppice does not run on $TARGETARCH: take amd64 or arm64." >&2; exit 1 ;; \
     esac && \
-    sh mvnw --batch-mode --no-transfer-progress package -pl cli/console -am -DskipTests -Dcompiler.checks=-XepDisableAllChecks \
+    sh mvnw --batch-mode --no-transfer-progress package -pl cli/console -am -Dmaven.test.skip \
       -P "$platform,!$other" -Djavacpp.platform=$platform && \
     mkdir /built && mv cli/console/target/lib cli/console/target/coppice-console-*.jar federation/partner/target/class-path /built
 

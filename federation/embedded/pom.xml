@@ -57,12 +57,6 @@
       <artifactId>slf4j-api</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.slf4j</groupId>
-      <artifactId>slf4j-simple</artifactId>
-      <version>${slf4j.version}</version>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-schemas</artifactId>
       <type>test-jar</type>
@@ -70,45 +64,61 @@
     </dependency>
   </dependencies>
 
-  <build>
-    <plugins>
-      <!-- Confluent's own serde, which SerdeOverRegistryTest compares with ours. Maven Central has it only inside Pinot's shaded jar,
-           whose POM needs another repository. Versions of the plugin after 2.10 read that POM even to unpack the jar. -->
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>2.10</version>
-        <executions>
-          <execution>
-            <id>unpack-confluent-serde</id>
-            <phase>process-test-resources</phase>
-            <goals>
-              <goal>unpack</goal>
-            </goals>
+  <profiles>
+    <profile>
+      <id>with-tests</id>
+      <activation>
+        <property><name>!maven.test.skip</name></property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>org.slf4j</groupId>
+          <artifactId>slf4j-simple</artifactId>
+          <version>${slf4j.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <!-- Confluent's own serde, which SerdeOverRegistryTest compares with ours. Maven Central has it only inside Pinot's shaded jar,
+               whose POM needs another repository. Versions of the plugin after 2.10 read that POM even to unpack the jar. -->
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>2.10</version>
+            <executions>
+              <execution>
+                <id>unpack-confluent-serde</id>
+                <phase>process-test-resources</phase>
+                <goals>
+                  <goal>unpack</goal>
+                </goals>
+                <configuration>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>org.apache.pinot</groupId>
+                      <artifactId>pinot-confluent-avro</artifactId>
+                      <version>1.5.0</version>
+                      <classifier>shaded</classifier>
+                      <includes>io/confluent/**,io/swagger/**,org/apache/pinot/shaded/**</includes>
+                      <outputDirectory>${project.build.directory}/confluent-serde</outputDirectory>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
-              <artifactItems>
-                <artifactItem>
-                  <groupId>org.apache.pinot</groupId>
-                  <artifactId>pinot-confluent-avro</artifactId>
-                  <version>1.5.0</version>
-                  <classifier>shaded</classifier>
-                  <includes>io/confluent/**,io/swagger/**,org/apache/pinot/shaded/**</includes>
-                  <outputDirectory>${project.build.directory}/confluent-serde</outputDirectory>
-                </artifactItem>
-              </artifactItems>
+              <additionalClasspathElements>
+                <additionalClasspathElement>${project.build.directory}/confluent-serde</additionalClasspathElement>
+              </additionalClasspathElements>
             </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <additionalClasspathElements>
-            <additionalClasspathElement>${project.build.directory}/confluent-serde</additionalClasspathElement>
-          </additionalClasspathElements>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 class LauncherTest {
 
   private static final String AGREE = "COPPICE_DOWNLOAD_JDK=yes ";
+  private static final String LAUNCH = "JAVA_HOME=\"$PWD/jdk\" 'my clone/coppice'";
 
   @TempDir private Path directory;
   private Path clone;
@@ -59,6 +60,7 @@ class LauncherTest {
         List.of(
             "coppice",
             "mvnw",
+            ".mvn/build-if-stale",
             ".mvn/find-jdk.sh",
             ".mvn/download-jdk",
             ".mvn/wrapper/maven-wrapper.properties")) {
@@ -67,7 +69,7 @@ class LauncherTest {
     }
     write(clone.resolve("pom.xml"), "  <version>1.0</version>\n");
     write(clone.resolve("cli/console/target/coppice-console-1.0.jar"), "");
-    write(clone.resolve("cli/console/target/lib/library.jar"), "");
+    write(clone.resolve("cli/console/target/lib/.built"), "");
 
     write(directory.resolve("jdk/release"), "JAVA_VERSION=\"99.0.1\"\n");
     write(directory.resolve("jdk/bin/javac"), "");
@@ -152,6 +154,73 @@ class LauncherTest {
     assertThat(result.exitCode).as(result.output).isOne();
     assertThat(result.output.lines().toList().getLast()).contains(reason);
     assertThat(clone.resolve(".mvn/jdk")).isEmptyDirectory();
+  }
+
+  /** Gives the clone a module that has changed, and a Maven that counts its builds. */
+  private void pull() throws Exception {
+    write(clone.resolve("pom.xml"), "  <version>1.0</version>\n<module>core/a</module>\n");
+    write(clone.resolve("core/a/src/main/A.java"), "");
+    write(clone.resolve("core/a/target/classes/Old.class"), "");
+    write(
+        clone.resolve("mvnw"),
+        """
+        #!/bin/sh
+        echo build >> builds
+        echo '[INFO] Building Coppice: edge agent 1.0  [2/2]'
+        sleep "${BUILD_SECONDS:-0}"
+        [ ! -e broken ] || { echo '[ERROR] no network'; exit 1; }
+        touch cli/console/target/lib/.built
+        """);
+    backdate("cli/console/target/lib/.built");
+  }
+
+  private void backdate(String path) throws Exception {
+    run("find 'my clone/" + path + "' -exec touch -t 202001010000 {} +");
+  }
+
+  @Test
+  void commandsAfterAPullShareOneBuild() throws Exception {
+    pull();
+    Process first = start("BUILD_SECONDS=1 " + LAUNCH);
+    Process second = start("BUILD_SECONDS=1 " + LAUNCH);
+
+    assertThat(List.of(await(first).output, await(second).output))
+        .allMatch(output -> output.contains("console.Coppice"))
+        .anyMatch(output -> output.contains("  [1/1] edge agent\n"));
+    assertThat(clone.resolve("builds")).hasContent("build");
+    assertThat(clone.resolve("core/a/target/classes/Old.class")).doesNotExist();
+  }
+
+  @Test
+  void deletedSourceStartsABuildButANewTestDoesNot() throws Exception {
+    pull();
+    backdate(".");
+    write(clone.resolve("core/a/src/test/ATest.java"), "");
+    assertThat(run(LAUNCH).output).doesNotContain("Building");
+
+    Files.delete(clone.resolve("core/a/src/main/A.java"));
+    assertThat(run(LAUNCH + " > /dev/null").output).contains("Building Coppice again");
+  }
+
+  @Test
+  void oldCodeRunsOnlyOnRequestAndWithAWarning() throws Exception {
+    pull();
+    write(clone.resolve("broken"), "");
+
+    Result failed = run(LAUNCH);
+    assertThat(failed.exitCode).isOne();
+    assertThat(failed.output).contains("no network").doesNotContain("console.Coppice");
+    assertThat(run("COPPICE_BUILD=no " + LAUNCH).output).contains("old code", "console.Coppice");
+    assertThat(clone.resolve("builds")).hasContent("build");
+  }
+
+  @Test
+  void sourceFromTheFutureGetsAWarningInsteadOfEndlessBuilds() throws Exception {
+    pull();
+    run("touch -t 209901010000 'my clone/core/a/src/main/A.java'");
+
+    assertThat(run(LAUNCH).output).contains("A.java is dated in the future", "console.Coppice");
+    assertThat(clone.resolve("builds")).doesNotExist();
   }
 
   /** Under cron and in containers, Java could not open a file with an umlaut. */
