@@ -6,6 +6,7 @@ Pipe.java describes the messages.
 import contextlib
 import importlib.metadata
 import json
+import logging
 import os
 import struct
 import subprocess
@@ -21,6 +22,10 @@ from coppice.trainer import Record
 
 PROTOCOL = 1  # a clone may be newer than its build
 NUMBER = struct.Struct(">i")
+
+DIAGNOSTICS = logging.getLogger("coppice.diagnostics")
+DIAGNOSTICS.addHandler(logging.NullHandler())
+DIAGNOSTICS.propagate = False  # they are printed already
 
 Message = tuple[Record, list[bytes]]
 
@@ -99,6 +104,9 @@ class Child:
                     raise Refused(fields["text"])
                 case "print":
                     print(fields["text"], end="", flush=True)
+                    if found := fields.get("diagnostic"):
+                        level = logging.WARNING if found["severity"] == "warning" else logging.INFO
+                        DIAGNOSTICS.log(level, found["message"], extra={"code": found["code"]})
                 case _:
                     yield fields, arrays
 

@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.common.Shell;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.join.TerminalApprover;
@@ -25,6 +26,7 @@ final class PythonCommand extends Subcommand {
 
   @Override
   protected void execute() throws IOException, InterruptedException {
+    Shell.servePython();
     // Workers that the script has forked may keep the pipe open after its end.
     var _ =
         ProcessHandle.current()

@@ -178,4 +178,15 @@ class PredictionReportTest {
           .hasMessageStartingWith("--region");
     }
   }
+
+  @Test
+  void jsonHasTheCodesOfWarningsAndKeepsAColumnOfThatName() throws IOException {
+    assertThat(lines(of("diagnostics,crp,oxygen\nx-ray,12,tube\n"), true))
+        .singleElement()
+        .asString()
+        .contains(
+            "\"input_diagnostics\":\"x-ray\"",
+            "\"warning\":\"oxygen has an unknown category\"",
+            "\"diagnostics\":[{\"severity\":\"warning\",\"code\":\"unknown-category\"");
+  }
 }

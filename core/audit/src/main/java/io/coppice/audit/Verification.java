@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.schemas.RunStopped;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The result of a verification.
@@ -78,6 +79,8 @@ public record Verification(
     outages.ifPresent(text -> json.put("outages", text));
     missingNoise.ifPresent(warning -> json.put("missingNoise", warning.text()));
     growingSums.ifPresent(warning -> json.put("growingSums", warning.text()));
+    Stream.concat(missingNoise.stream(), growingSums.stream())
+        .forEach(warning -> json.withArrayProperty("diagnostics").add(warning.toJson()));
     pending.ifPresent(missing -> json.put("pending", missing));
     violation.ifPresent(
         fault -> {

@@ -1,10 +1,10 @@
 package io.coppice.common;
 
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -97,16 +97,16 @@ public record Diagnostic(
         + remedy.map(advice -> " " + advice).orElse("");
   }
 
-  /** The fields in JSON: severity, code, the {@link #text} as message, and any items. */
-  public Map<String, Object> toMap() {
-    Map<String, Object> fields = new LinkedHashMap<>();
-    fields.put("severity", severity.name().toLowerCase(Locale.ROOT));
-    fields.put("code", code);
-    fields.put("message", text());
-    if (!items.isEmpty()) {
-      fields.put("items", items);
-    }
-    return fields;
+  /** For Coppice's own commands: severity, code, the {@link #text} as message, and any items. */
+  public ObjectNode toJson() {
+    ObjectNode json =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("severity", severity.name().toLowerCase(Locale.ROOT))
+            .put("code", code)
+            .put("message", text());
+    items.forEach(item -> json.withArrayProperty("items").add(item));
+    return json;
   }
 
   /** The line for a terminal or a log file. */

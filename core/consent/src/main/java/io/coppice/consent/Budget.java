@@ -3,6 +3,7 @@ package io.coppice.consent;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.Figures;
+import io.coppice.common.Shell;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
@@ -227,14 +228,15 @@ public record Budget(Map<Key, Rounds> lines) {
             + " that is "
             + GaussianAccountant.epsilonText(all);
     return Optional.of(
-        "Run %s needs epsilon %s%s, and you allow %s (--max-epsilon)."
+        "Run %s needs epsilon %s%s, and you allow %s (%s)."
             .formatted(
                 run.id(),
                 GaussianAccountant.epsilonText(
                     GaussianAccountant.muSquared(run.definition().getPrivacy().getEpsilon())
                         + run.algorithm().muSquaredOfTraining(run)),
                 others.isEmpty() ? "" : together,
-                String.valueOf(limit.epsilon).replaceFirst("\\.0$", "")));
+                String.valueOf(limit.epsilon).replaceFirst("\\.0$", ""),
+                Shell.option("--max-epsilon", "max_epsilon=")));
   }
 
   /**

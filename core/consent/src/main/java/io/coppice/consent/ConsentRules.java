@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.common.Shell;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Join;
 import io.coppice.consent.ConsentDecision.Objection;
@@ -103,8 +104,9 @@ public final class ConsentRules {
     return refuseIf(
         !terms.allowsOpenRuns(),
         AbsenceReason.PRIVACY,
-        "Run %s is open: everybody could read this agent's updates; it takes part in private runs only (--privacy required).",
-        run.id());
+        "Run %s is open: everybody could read this agent's updates; it takes part in private runs only (%s).",
+        run.id(),
+        Shell.option("--privacy required", "open_runs=False"));
   }
 
   private Optional<ConsentDecision> demandedKeepers() {

@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.common.Shell;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Subject;
@@ -112,7 +113,10 @@ final class Questions {
         .orElseThrow(
             () ->
                 UserError.badInput(
-                    "This question needs an answer: run 'coppice join' in a terminal once."));
+                    "This question needs an answer: run %s once.",
+                    Shell.option(
+                        "'coppice join' in a terminal",
+                        "this script in a terminal or an open notebook")));
   }
 
   private Set<Partner> awaitPartners(int least) throws InterruptedException {

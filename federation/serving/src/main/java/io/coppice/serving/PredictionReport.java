@@ -34,7 +34,8 @@ import java.util.stream.IntStream;
 public final class PredictionReport {
 
   private static final int SHOWN = 10;
-  private static final Prediction LEFT_OUT = Prediction.none("empty or unreadable");
+  private static final Prediction LEFT_OUT =
+      Prediction.none("unreadable-row", "empty or unreadable");
 
   private final DataSpec model;
   private final Dataset data;

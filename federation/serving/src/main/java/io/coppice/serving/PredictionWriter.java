@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.common.Csv;
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.predict.Prediction;
 import io.coppice.serving.RecordPredictor.Answer;
@@ -17,12 +18,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
 final class PredictionWriter {
 
   private static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
+
+  private static final String DIAGNOSTICS = "diagnostics";
 
   private final Writer out;
   private final boolean isJson;
@@ -55,7 +59,7 @@ final class PredictionWriter {
     titles.add("warning");
     for (int i = 0; i < keys.size(); i++) {
       String title = keys.get(i);
-      while (titles.contains(title)) {
+      while (title.equals(DIAGNOSTICS) || titles.contains(title)) {
         title = "input_" + title;
       }
       titles.add(i, title);
@@ -104,7 +108,9 @@ final class PredictionWriter {
         .copied()
         .forEach(
             (title, value) -> {
-              while (own.containsKey(title) || row.containsKey(title)) {
+              while (title.equals(DIAGNOSTICS)
+                  || own.containsKey(title)
+                  || row.containsKey(title)) {
                 title = "input_" + title;
               }
               row.put(title, value);
@@ -114,13 +120,13 @@ final class PredictionWriter {
   }
 
   static byte[] json(Map<String, ?> row) throws IOException {
-    return JSON.writeValueAsBytes(row);
+    return JSON.writeValueAsBytes(withDiagnostics(row));
   }
 
   /** Writes cells by their titles, and returns the title of one that CSV has no column for. */
   Optional<String> write(Map<String, ?> row) throws IOException {
     if (isJson) {
-      out.write(JSON.writeValueAsString(row) + "\n");
+      out.write(JSON.writeValueAsString(withDiagnostics(row)) + "\n");
       return Optional.empty();
     }
     write(titles.stream().map(row::get).toList());
@@ -131,8 +137,26 @@ final class PredictionWriter {
     return probability == null ? null : BigDecimal.valueOf(Math.round(1e4 * probability), 4);
   }
 
-  static String warning(Prediction prediction) {
-    return prediction.warnings().isEmpty() ? null : String.join("; ", prediction.warnings());
+  static WarningCell warning(Prediction prediction) {
+    return prediction.warnings().isEmpty() ? null : new WarningCell(prediction.diagnostics());
+  }
+
+  /** A text in both formats. JSON adds the diagnostics as a field of their own. */
+  record WarningCell(List<Diagnostic> diagnostics) {
+    @Override
+    public String toString() {
+      return diagnostics.stream().map(Diagnostic::text).collect(Collectors.joining("; "));
+    }
+  }
+
+  private static Map<String, ?> withDiagnostics(Map<String, ?> row) {
+    if (!(row.get("warning") instanceof WarningCell cell)) {
+      return row;
+    }
+    Map<String, Object> fields = new LinkedHashMap<>(row);
+    fields.put("warning", cell.toString());
+    fields.put(DIAGNOSTICS, cell.diagnostics().stream().map(Diagnostic::toJson).toList());
+    return fields;
   }
 
   /** Writes a cell for each title; null is an empty one. */

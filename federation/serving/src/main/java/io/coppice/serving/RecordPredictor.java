@@ -27,7 +27,7 @@ public final class RecordPredictor {
    */
   record Answer(Map<String, Object> copied, Prediction prediction, boolean isBroken) {
     static Answer broken(String reason) {
-      return new Answer(Map.of(), Prediction.none(reason), true);
+      return new Answer(Map.of(), Prediction.none("broken-record", reason), true);
     }
 
     /** Whether it has fields, but none that the model reads. */
@@ -79,7 +79,10 @@ public final class RecordPredictor {
       err.println(Diagnostic.warning("missing-fields", advice(fields)));
     }
     if (row.cells().isEmpty()) {
-      return new Answer(row.others(), Prediction.none("has none of the model's columns"), true);
+      return new Answer(
+          row.others(),
+          Prediction.none("no-known-columns", "has none of the model's columns"),
+          true);
     }
     watchDrift(row);
     List<Row> window = windows.add(row, fields, key, position);
@@ -98,7 +101,9 @@ public final class RecordPredictor {
         row.others(),
         window.size() == length
             ? current.model().predictRows(window)
-            : Prediction.none("the window has only %d of %d rows".formatted(window.size(), length)),
+            : Prediction.none(
+                "incomplete-window",
+                "the window has only %d of %d rows".formatted(window.size(), length)),
         false);
   }
 

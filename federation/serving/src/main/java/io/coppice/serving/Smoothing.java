@@ -16,7 +16,7 @@ final class Smoothing {
   private record Vote(long millis, Prediction prediction) {}
 
   private final Deque<Vote> votes = new ArrayDeque<>();
-  private Prediction winner = Prediction.none("no frame yet");
+  private Prediction winner = Prediction.none("no-frame", "no frame yet");
 
   /**
    * Counts a frame, and returns a prediction with the class to show. A new one needs more than

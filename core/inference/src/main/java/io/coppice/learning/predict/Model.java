@@ -2,6 +2,7 @@ package io.coppice.learning.predict;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
@@ -274,7 +275,7 @@ public final class Model implements AutoCloseable {
     return checks.isDark(pixels) ? answer.get().warning(Prediction.DARK) : answer.get();
   }
 
-  private synchronized Prediction compute(float[] inputs, List<String> warnings) {
+  private synchronized Prediction compute(float[] inputs, List<Diagnostic> warnings) {
     if (isClosed) {
       throw new IllegalStateException("The model is closed.");
     }

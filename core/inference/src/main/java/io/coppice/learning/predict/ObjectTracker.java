@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ObjectTracker {
 
-  private static final Prediction UNNAMED = Prediction.none("no model");
+  private static final Prediction UNNAMED = Prediction.none("no-model", "no model");
 
   /** A new track is named in each frame. After so many votes, now and then is enough. */
   private static final int FIRST_VOTES = 3;

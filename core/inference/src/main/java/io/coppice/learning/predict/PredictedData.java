@@ -1,5 +1,6 @@
 package io.coppice.learning.predict;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.image.Images;
@@ -39,7 +40,7 @@ public final class PredictedData {
   }
 
   private Prediction plain(int sample) {
-    List<String> warnings = rows.map(table -> table.warnings(sample)).orElse(List.of());
+    List<Diagnostic> warnings = rows.map(table -> table.warnings(sample)).orElse(List.of());
     return Prediction.of(model, outputs.predicted(sample), outputs.values(sample), warnings);
   }
 

@@ -1,5 +1,6 @@
 package io.coppice.learning.predict;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import java.util.Arrays;
 import java.util.Collections;
@@ -27,15 +28,16 @@ public record Prediction(
     @Nullable Double value,
     List<String> warnings) {
 
-  static final Prediction EMPTY = none("empty");
+  static final Prediction EMPTY = none("empty", "empty");
 
   static final String UNKNOWN = "unknown";
-  static final String UNLIKE = "unlike the training photos";
-  static final String DARK = "much darker than the training photos";
+  static final Diagnostic UNLIKE =
+      Diagnostic.warning("unlike-training-photos", "unlike the training photos");
+  static final Diagnostic DARK = Diagnostic.warning("dark", "much darker than the training photos");
 
   public Prediction {
     probabilities = Collections.unmodifiableMap(new LinkedHashMap<>(probabilities));
-    warnings = List.copyOf(warnings);
+    warnings = WarningTexts.of(warnings);
   }
 
   /** No answer, for a reason. */
@@ -43,36 +45,49 @@ public record Prediction(
     return new Prediction(null, Map.of(), null, List.of(warning));
   }
 
-  static Prediction of(DataSpec model, int predicted, double[] outputs, List<String> warnings) {
+  /** No answer, for a reason that has a {@linkplain Diagnostic#code code}. */
+  public static Prediction none(String code, String warning) {
+    return new Prediction(
+        null, Map.of(), null, new WarningTexts(List.of(Diagnostic.warning(code, warning))));
+  }
+
+  /** The {@link #warnings} with their codes, in the same order. */
+  public List<Diagnostic> diagnostics() {
+    return WarningTexts.of(warnings).diagnostics;
+  }
+
+  static Prediction of(DataSpec model, int predicted, double[] outputs, List<Diagnostic> warnings) {
     if (!Arrays.stream(outputs).allMatch(Double::isFinite)) {
-      return none("the model's output is not a number");
+      return none("non-finite-output", "the model's output is not a number");
     }
     if (model.target().isPresent()) {
-      return new Prediction(null, Map.of(), outputs[0], warnings);
+      return new Prediction(null, Map.of(), outputs[0], new WarningTexts(warnings));
     }
     Map<String, Double> probabilities = new LinkedHashMap<>();
     for (int c = 0; c < outputs.length; c++) {
       probabilities.put(model.classes().get(c), outputs[c]);
     }
-    return new Prediction(model.classes().get(predicted), probabilities, null, warnings);
+    return new Prediction(
+        model.classes().get(predicted), probabilities, null, new WarningTexts(warnings));
   }
 
   /** The same with a further warning, unless there is no answer. */
-  Prediction warning(String text) {
-    List<String> all = Stream.concat(warnings.stream(), Stream.of(text)).toList();
+  Prediction warning(Diagnostic added) {
+    List<String> all =
+        new WarningTexts(Stream.concat(diagnostics().stream(), Stream.of(added)).toList());
     return isAnswered()
-        ? new Prediction(text.equals(UNLIKE) ? UNKNOWN : label, probabilities, value, all)
+        ? new Prediction(added.equals(UNLIKE) ? UNKNOWN : label, probabilities, value, all)
         : this;
   }
 
   /** Whether a photo is unlike all classes. Its probabilities then only show the nearest one. */
   public boolean isUnknown() {
-    return warnings.contains(UNLIKE);
+    return diagnostics().contains(UNLIKE);
   }
 
   /** Whether a photo is much darker than the training photos. */
   public boolean isDark() {
-    return warnings.contains(DARK);
+    return diagnostics().contains(DARK);
   }
 
   /** Whether there is a label or a value. */

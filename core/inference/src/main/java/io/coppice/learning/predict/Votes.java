@@ -1,5 +1,6 @@
 package io.coppice.learning.predict;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.export.Thresholds;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,7 +13,7 @@ final class Votes {
   private static final double LEAD = 1.1;
 
   private final Map<String, Double> sums = new LinkedHashMap<>();
-  private final Map<String, Double> warnings = new LinkedHashMap<>();
+  private final Map<Diagnostic, Double> warnings = new LinkedHashMap<>();
   private double total;
   private int count;
   private String leader = "";
@@ -26,7 +27,7 @@ final class Votes {
     }
     total += weight;
     vote.probabilities().forEach((name, p) -> sums.merge(name, weight * p, Double::sum));
-    vote.warnings().forEach(text -> warnings.merge(text, weight, Double::sum));
+    vote.diagnostics().forEach(warning -> warnings.merge(warning, weight, Double::sum));
     Map<String, Double> means = new LinkedHashMap<>();
     sums.forEach((name, sum) -> means.put(name, sum / total));
     String best =
@@ -35,11 +36,14 @@ final class Votes {
     List<String> names = List.copyOf(means.keySet());
     double[] probabilities = means.values().stream().mapToDouble(p -> p).toArray();
     leader = names.get(thresholds.answer(probabilities, names.indexOf(leader)));
-    List<String> usual =
-        warnings.keySet().stream().filter(text -> 2 * warnings.get(text) > total).toList();
+    List<Diagnostic> usual =
+        warnings.keySet().stream().filter(warning -> 2 * warnings.get(warning) > total).toList();
     result =
         new Prediction(
-            usual.contains(Prediction.UNLIKE) ? Prediction.UNKNOWN : leader, means, null, usual);
+            usual.contains(Prediction.UNLIKE) ? Prediction.UNKNOWN : leader,
+            means,
+            null,
+            new WarningTexts(usual));
   }
 
   int count() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
@@ -217,6 +218,9 @@ class ModelTest {
                 (a, b) -> Objects.equals(a, b) || Math.abs(a - b) < 1e-6, Double.class)
             .isEqualTo(expected.get(i));
       }
+      assertThat(model.predict(rows.get(3)).diagnostics())
+          .extracting(Diagnostic::code)
+          .containsExactly("not-a-number", "unknown-category");
       assertThat(model.predict(rows.get(3)).warnings())
           .containsExactly("age is not a number", "smoker has an unknown category");
       assertThat(model.predict(rows.get(4)).isAnswered()).isFalse();

@@ -2,6 +2,7 @@ package io.coppice.run.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.common.Shell;
 import io.coppice.schemas.Signatures;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -297,7 +298,9 @@ public final class RelayClient {
             why,
             proxy
                 .map(way -> "check the proxy " + way)
-                .orElse("if your network needs a proxy, name it with 'coppice join --proxy'"));
+                .orElse(
+                    "if your network needs a proxy, name it with "
+                        + Shell.option("'coppice join --proxy'", "proxy=")));
       }
       sleep(pause);
       pause = Collections.min(List.of(pause.multipliedBy(2), LONGEST_PAUSE));

@@ -35,6 +35,7 @@ public final class RunJson {
     Assessment assessment = Assessment.of(run);
     if (!assessment.text().isEmpty()) {
       node.put(assessment.isWarning() ? "warning" : "note", assessment.text());
+      node.putArray("diagnostics").add(assessment.diagnostic().orElseThrow().toJson());
     }
     run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));
     run.firstVerdict()

@@ -214,8 +214,12 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   public ModelCard warn(Diagnostic warning) {
+    ArrayNode codes = json.withArrayProperty("warningCodes");
+    while (codes.size() < json.path("warnings").size()) { // older cards have only texts
+      codes.add("other");
+    }
+    codes.add(warning.code());
     json.withArray("warnings").add(warning.text());
-    json.withArray("warningCodes").add(warning.code());
     return this;
   }
 
@@ -372,7 +376,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
                 .mapToObj(
                     i ->
                         Diagnostic.warning(
-                            json.path("warningCodes").path(i).asText("model-card"),
+                            json.path("warningCodes").path(i).asText("other"),
                             json.get("warnings").get(i).asText())),
             rareClasses().stream())
         .toList();

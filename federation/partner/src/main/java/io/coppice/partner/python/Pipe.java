@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.PlainText;
 import io.coppice.run.user.UserError;
 import java.io.BufferedInputStream;
@@ -83,7 +84,7 @@ public final class Pipe {
     Message task = read();
     if (task.fields.path("protocol").asInt() != PROTOCOL) {
       throw UserError.failed(
-          "The Python package does not fit this build of Coppice: run './mvnw package -DskipTests', and install the package again.");
+          "The Python package does not fit this build of Coppice: install the package again.");
     }
     Thread.ofPlatform().daemon().name("pipe").start(this::listen);
     return task;
@@ -173,20 +174,15 @@ public final class Pipe {
 
   /** Ends the task with a sentence that the script raises. */
   public void fail(Throwable failure) {
-    send(
-        message("failed")
-            .put("text", withArgumentNames(PlainText.lines(UserError.sentence(failure)))));
+    send(message("failed").put("text", PlainText.lines(UserError.sentence(failure))));
   }
 
-  /** Advice names the options of commands, which are arguments in a script. */
-  static String withArgumentNames(String sentence) {
-    return sentence
-        .replace("--privacy required", "open_runs=False")
-        .replace("--max-epsilon", "max_epsilon=")
-        .replace("'coppice join --proxy'", "proxy=")
-        .replace(
-            "'coppice join' in a terminal once",
-            "this script in a terminal or an open notebook once");
+  /** Lets the script print a line, and log its diagnostic. */
+  void tell(String line, Diagnostic diagnostic) {
+    ObjectNode fields = message("print").put("text", PlainText.lines(line) + "\n");
+    fields.set(
+        "diagnostic", diagnostic.toJson().put("message", PlainText.lines(diagnostic.text())));
+    send(fields);
   }
 
   void askInBackground() {

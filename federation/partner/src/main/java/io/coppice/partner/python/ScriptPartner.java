@@ -72,7 +72,7 @@ public final class ScriptPartner {
       case PartnerEvent.Training(String run) ->
           out.printf("%s takes part in run %s.%n", home.partner(), run);
       case PartnerEvent.Joined _, PartnerEvent.Finished _, PartnerEvent.Detail _ -> {}
-      default -> out.println(Pipe.withArgumentNames(event.text()));
+      default -> pipe.tell(event.text(), event.diagnostic());
     }
   }
 

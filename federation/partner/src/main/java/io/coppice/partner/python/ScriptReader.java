@@ -157,7 +157,10 @@ public final class ScriptReader {
             .filter(own -> Files.exists(own.keyFile()));
     if (home.isPresent()) {
       return VerifiedWeights.of(
-          new Provenance(home.get(), log.orElseThrow()), run, round, out::println);
+          new Provenance(home.get(), log.orElseThrow()),
+          run,
+          round,
+          note -> pipe.tell(note.toString(), note));
     }
     RunModel model =
         Lineage.replay(source, run, round, Optional.empty(), Lineage.Updates.ALL, 1).model();

@@ -83,7 +83,9 @@ public final class NewRows {
         cells,
         Map.of(),
         List.of(),
-        isShort ? List.of("has fewer cells than the header") : List.of());
+        isShort
+            ? List.of(Diagnostic.warning("short-row", "has fewer cells than the header"))
+            : List.of());
   }
 
   private List<Row> rows(int sample) {
@@ -98,7 +100,7 @@ public final class NewRows {
   }
 
   /** Why the prediction for a sample deserves less trust. */
-  public List<String> warnings(int sample) {
+  public List<Diagnostic> warnings(int sample) {
     return encoder.warnings(rows(sample));
   }
 

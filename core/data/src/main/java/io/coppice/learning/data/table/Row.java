@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import java.util.List;
 import java.util.Map;
 
@@ -15,7 +16,7 @@ public record Row(
     Map<String, Cell> cells,
     Map<String, Object> others,
     List<String> absent,
-    List<String> warnings) {
+    List<Diagnostic> warnings) {
 
   /**
    * @param text empty for a missing value

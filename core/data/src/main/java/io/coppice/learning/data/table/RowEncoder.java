@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
@@ -10,6 +11,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -76,38 +78,39 @@ public final class RowEncoder {
   }
 
   /** Why the prediction deserves less trust, such as {@code age is not a number}. */
-  public List<String> warnings(List<Row> rows) {
-    Set<String> warnings = new LinkedHashSet<>();
+  public List<Diagnostic> warnings(List<Row> rows) {
+    Set<Diagnostic> warnings = new LinkedHashSet<>();
     if (missing(rows) > 0.5) {
-      warnings.add("most values are missing");
+      warnings.add(Diagnostic.warning("mostly-missing", "most values are missing"));
     }
     for (Row row : rows) {
       warnings.addAll(row.warnings());
       if (!row.absent().isEmpty()) {
-        warnings.add("has no field " + DataSpec.listed(row.absent()));
+        warnings.add(
+            Diagnostic.warning("missing-fields", "has no field " + DataSpec.listed(row.absent())));
       }
       for (Feature feature : model.columns()) {
-        String doubt = doubt(feature, row.cell(feature.name()));
-        if (!doubt.isEmpty()) {
-          warnings.add(feature.name() + " " + doubt);
-        }
+        check(feature, row.cell(feature.name())).ifPresent(warnings::add);
       }
     }
     return new ArrayList<>(warnings);
   }
 
-  private String doubt(Feature feature, Cell cell) {
+  private Optional<Diagnostic> check(Feature feature, Cell cell) {
     boolean isText = !cell.text().isEmpty();
     return switch (feature) {
       case Feature.Number _
           when Float.isNaN(cell.number()) && isText && !MissingValues.isNoNumber(cell.text()) ->
-          "is not a number";
+          Optional.of(Diagnostic.warning("not-a-number", feature.name() + " is not a number"));
       case Feature.Number number when isFar(number, cell.number()) ->
-          "is far from the training data";
+          Optional.of(
+              Diagnostic.warning(
+                  "far-from-training", feature.name() + " is far from the training data"));
       case Feature.Category _
           when isText && !categories.get(feature.name()).contains(cell.text()) ->
-          "has an unknown category";
-      default -> "";
+          Optional.of(
+              Diagnostic.warning("unknown-category", feature.name() + " has an unknown category"));
+      default -> Optional.empty();
     };
   }
 

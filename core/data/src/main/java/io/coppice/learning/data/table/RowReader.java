@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
@@ -133,7 +134,10 @@ public final class RowReader {
       return notation.get().number(text);
     }
     if (Float.compare(point, comma) != 0) {
-      row.warnings().add(column.name() + " was read as " + Notation.plain(point));
+      row.warnings()
+          .add(
+              Diagnostic.warning(
+                  "ambiguous-number", column.name() + " was read as " + Notation.plain(point)));
     }
     return point;
   }

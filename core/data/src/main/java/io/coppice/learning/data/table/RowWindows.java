@@ -1,5 +1,6 @@
 package io.coppice.learning.data.table;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Notation;
@@ -65,7 +66,10 @@ public final class RowWindows {
     }
     hasHadNames |= !names.isEmpty();
     if (key.isEmpty()) {
-      row.warnings().add("has no key, so other partitions may have rows of its window");
+      row.warnings()
+          .add(
+              Diagnostic.warning(
+                  "no-record-key", "has no key, so other partitions may have rows of its window"));
     }
     String name =
         own.isEmpty() ? key.orElse("") : own.stream().sorted().map(fields::get).toList().toString();
@@ -74,7 +78,11 @@ public final class RowWindows {
     if (!rows.isEmpty() && time < rows.getLast().time) {
       rows.clear();
     } else if (!rows.isEmpty() && time == rows.getLast().time && own.isEmpty()) {
-      row.warnings().add(clock.orElseThrow() + " repeats, so the window may mix several series");
+      row.warnings()
+          .add(
+              Diagnostic.warning(
+                  "repeated-times",
+                  clock.orElseThrow() + " repeats, so the window may mix several series"));
     }
     rows.add(new Entry(row, position, time));
     if (rows.size() > length) {

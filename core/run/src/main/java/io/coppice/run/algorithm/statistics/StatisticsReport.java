@@ -122,6 +122,9 @@ public record StatisticsReport(TableStatistics statistics) {
             .objectNode()
             .put("rows", statistics.rows())
             .put("rounding", String.join(" ", caveats()));
+    statistics
+        .caveats()
+        .forEach(caveat -> json.withArrayProperty("diagnostics").add(caveat.toJson()));
     for (Distribution column : statistics.all()) {
       ObjectNode one =
           json.withArrayProperty("columns")
