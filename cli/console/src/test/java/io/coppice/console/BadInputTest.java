@@ -170,7 +170,7 @@ class BadInputTest {
           demo --frobnicate                      | Unknown option: '--frobnicate'
           predict --dir x --model m.onnx         | [--dir=DIR] and [[--bootstrap=HOST:PORT] [--command-config=FILE] [--registry=URL] [--topic-prefix=TEXT]] and [--model=FILE.onnx] are mutually exclusive (specify only one)
           model export --dir x                   | Missing required option: '--out=FILE'
-          audit                                  | 'coppice audit' needs a subcommand: verify, explain, agents, export.
+          audit                                  | 'coppice audit' needs a subcommand: verify, explain, export.
           demo --port zero                       | Invalid value for option '--port': 'zero' is not a whole number
           demo --rounds                          | Missing required parameter for option '--rounds' (VALUE)
           frobnicate                             | There is no command 'coppice frobnicate'.

@@ -4,7 +4,6 @@ import io.coppice.run.LogTensors;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.ledger.LedgerEvent;
 import io.coppice.run.log.EvidenceSource;
-import io.coppice.run.log.LogRecord;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.schemas.AggregateShard;
@@ -15,15 +14,12 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -60,7 +56,6 @@ public final class RoundReader implements AutoCloseable {
   private final List<PeekingCursor> deltas;
   private final List<PeekingCursor> uploads;
   private PeekingCursor submissions;
-  private List<PeekingCursor> updates;
   private MaskPublished mask;
   private int last;
   private String end;
@@ -188,52 +183,6 @@ public final class RoundReader implements AutoCloseable {
     fold.onClosed(round.closed());
   }
 
-  /**
-   * The updates in the aggregate of the round that was read last, by agent.
-   *
-   * @return for each agent the changes of the active parameters, in layout order
-   * @throws IllegalStateException if the log no longer holds one
-   */
-  public SortedMap<String, float[]> updates(Round round) {
-    if (updates == null) {
-      updates = PeekingCursor.ofShards(source, run, Topic.UPDATES);
-    }
-    SortedMap<String, float[]> found = new TreeMap<>();
-    int values = round.mask().getActiveParameters();
-    for (int p = 0; p < updates.size(); p++) {
-      SortedMap<Long, String> wanted = new TreeMap<>();
-      for (AggregateShard shard : round.deltas()) {
-        if (LogKeys.shardPartition(shard.getShard(), updates.size()) == p) {
-          shard.getContributions().forEach(c -> wanted.put(c.getOffset(), c.getAgentId()));
-        }
-      }
-      for (var each : wanted.entrySet()) {
-        UpdateShard update = update(updates.get(p), each.getKey(), round.number());
-        LogTensors.encoding(update.getEncoding())
-            .decode(
-                update.getValues(),
-                found.computeIfAbsent(each.getValue(), _ -> new float[values]),
-                run.shards().from(update.getShard()),
-                update.getValueCount());
-      }
-    }
-    return found;
-  }
-
-  private UpdateShard update(PeekingCursor partition, long offset, int round) {
-    return partition
-        .nextAt(offset)
-        .map(LogRecord::value)
-        .filter(UpdateShard.class::isInstance)
-        .map(UpdateShard.class::cast)
-        .orElseThrow(
-            () ->
-                new IllegalStateException(
-                    String.format(
-                        "the log no longer holds the updates of round %d of run %s",
-                        round, run.id())));
-  }
-
   /** The contributors' submissions to the round that was read last, without missing ones. */
   public List<UpdateSubmitted> submissions(RoundClosed round) {
     if (submissions == null) {
@@ -261,9 +210,6 @@ public final class RoundReader implements AutoCloseable {
         .forEach(PeekingCursor::close);
     if (submissions != null) {
       submissions.close();
-    }
-    if (updates != null) {
-      updates.forEach(PeekingCursor::close);
     }
   }
 }

@@ -394,7 +394,7 @@ public final class PartnerNode implements AutoCloseable {
         RelayTransport.of(log.cluster()).tell(terms);
       }
     } catch (RelayException e) {
-      toldTerms = e.status() == 404 ? toldTerms : ""; // an older relay will never take them
+      toldTerms = ""; // so that the next look tries again
     } catch (RefusedException e) {
       // The budget's file is damaged. The agent says so when a run needs it.
     }
@@ -430,7 +430,7 @@ public final class PartnerNode implements AutoCloseable {
       throw UserError.failed(
           "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
     }
-    if (!files.get().baseline.isVerified(runId)) {
+    if (!store.isVerified(runId)) {
       throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
     }
     return file;

@@ -2,9 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.audit.explain.BenefitReplay;
 import io.coppice.audit.records.MemoryEvidence;
-import io.coppice.learning.training.AgentBenefits.Place;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.LogRecord;
 import io.coppice.schemas.AgentExcluded;
@@ -65,16 +63,5 @@ class ExclusionTest {
         });
     assertThat(asked.verify().violation().orElseThrow().getMessage())
         .contains("but it was the turn of [agent-0, agent-2]");
-
-    List<Place> places =
-        new BenefitReplay(evidence, run, run.preprocess(cluster.share("agent-2")))
-            .ranking(1, round -> {});
-    assertThat(places)
-        .extracting(Place::agent)
-        .containsExactlyInAnyOrder("agent-0", "agent-1", "agent-2");
-    assertThat(places)
-        .filteredOn(place -> place.agent().equals("agent-1"))
-        .extracting(Place::rounds)
-        .containsExactly(last + 1);
   }
 }

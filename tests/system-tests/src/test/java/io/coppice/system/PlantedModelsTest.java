@@ -7,7 +7,6 @@ import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.consent.PartnerHome;
-import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.Provenance;
 import io.coppice.run.RunDefinition;
@@ -99,7 +98,7 @@ class PlantedModelsTest extends CoalitionStory {
     honestSeriesOutlivesItsArchive();
     noiseNeedsTheOwner();
     plantedWeightsAreOnlyStored();
-    ownerDecidesAboutAModelFromBeforeTheUpgrade();
+    ownerMayAcceptAnUnverifiedModel();
   }
 
   private void forgedSumsFailWithoutAKeeper() throws InterruptedException {
@@ -200,14 +199,9 @@ class PlantedModelsTest extends CoalitionStory {
     assertDoubted(foreign, "began with weights of the operator");
   }
 
-  private void ownerDecidesAboutAModelFromBeforeTheUpgrade() throws Exception {
+  private void ownerMayAcceptAnUnverifiedModel() throws Exception {
     ModelStore store = new ModelStore(home(north));
-    ModelCard old = ModelCard.read(store.file("planted")).verified("Recomputed here.");
-    old.json().remove(List.of("definition", "warnings"));
-    old.writeBeside(store.file("planted"));
-    store.use("planted");
     reboot(north);
-    joins.get(north).await("Your model planted is NOT verified");
     assertThat(card(north, "planted")).content().contains("NOT verified");
 
     store.use("planted");

@@ -6,10 +6,5 @@ import picocli.CommandLine.Command;
 @Command(
     name = "audit",
     mixinStandardHelpOptions = true,
-    subcommands = {
-      AuditVerifyCommand.class,
-      AuditExplainCommand.class,
-      AuditAgentsCommand.class,
-      AuditExportCommand.class
-    })
+    subcommands = {AuditVerifyCommand.class, AuditExplainCommand.class, AuditExportCommand.class})
 public final class AuditCommand {}

@@ -40,7 +40,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -171,7 +170,11 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       Path real = file.toRealPath(); // a link may change between the two files
       if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
           && json.path("sha256").asText().equals(digest(real))) {
-        return new ModelCard(OnnxFile.read(real), json, Optional.empty());
+        ModelCard card = new ModelCard(OnnxFile.read(real), json, Optional.empty());
+        return json.has("answer")
+            ? card
+            : card.unverified(
+                "Its card is from an earlier version, whose answers may have differed.");
       }
       return of(OnnxFile.read(file))
           .warn(
@@ -387,16 +390,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     if (json.has("thresholds")) {
       return List.of();
     }
-    if (json.has("answer") || model.offsets().isEmpty()) {
-      return Results.seldomAnswered(test().isMissingNode() ? json.path("own") : test());
-    }
-    int rarest = model.offsets().indexOf(Collections.max(model.offsets()));
-    return List.of(
-        Diagnostic.warning(
-            "old-card",
-            "The model's card is from an earlier version, whose answers favoured rare classes. Now the most probable class is the answer. To find as many as before, add this to 'coppice predict': %s",
-            Results.option(
-                model.data().classes().get(rarest), Results.threshold(model, List.of(), rarest))));
+    return Results.seldomAnswered(test().isMissingNode() ? json.path("own") : test());
   }
 
   /** What to tell somebody who uses the model at this time. */

@@ -4,7 +4,6 @@ import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
 import io.coppice.consent.PartnerHome;
-import io.coppice.learning.data.DataFormatException;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -51,7 +50,6 @@ final class FinishedRuns {
   private final Consumer<Diagnostic> say;
   private final Provenance provenance;
   private final ModelStore store;
-  private boolean hasCheckedOldModels;
 
   FinishedRuns(PartnerHome home, EventLog log, Consumer<Diagnostic> say) {
     this.home = home;
@@ -77,12 +75,7 @@ final class FinishedRuns {
    */
   boolean takeNew(Taker taker) throws InterruptedException {
     List<RunDefinition> all = log.runs();
-    if (!hasCheckedOldModels) {
-      for (String name : store.best()) {
-        checkOldModel(name, all);
-      }
-      hasCheckedOldModels = true;
-    }
+
     List<String> done = home.lines(FILE);
     List<RunView> ended =
         RunView.of(log, all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList())
@@ -117,39 +110,6 @@ final class FinishedRuns {
       }
     }
     return waiting.isEmpty();
-  }
-
-  /**
-   * Earlier versions checked no origins. Programs may depend on the model, so its owner decides.
-   */
-  synchronized void checkOldModel(String name, List<RunDefinition> all)
-      throws InterruptedException {
-    try {
-      ModelCard card = ModelCard.read(store.file(name));
-      if (card.json().has("definition") || !card.json().has("seal")) {
-        return;
-      }
-      Optional<RunDefinition> run =
-          all.stream()
-              .filter(one -> one.id().equals(card.model().run()))
-              .filter(one -> log.state(one).seal().equals(card.json().get("seal").asText()))
-              .findAny();
-      Optional<String> doubt =
-          run.isPresent() ? provenance.doubt(run.get()) : Optional.of("The log lacks its run.");
-      card.json().put("definition", run.map(RunDefinition::digest).orElse(null));
-      doubt.map(card::unverified).orElse(card).writeBeside(store.file(name));
-      store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
-      doubt.ifPresent(
-          why ->
-              say.accept(
-                  Diagnostic.warning(
-                      "unverified-origin",
-                      "Your model %s is NOT verified: %s Choose one that you trust with 'coppice model use'.",
-                      name,
-                      why)));
-    } catch (IOException | DataFormatException e) {
-      say.accept(Diagnostic.info("Model %s cannot be checked: %s", name, UserError.sentence(e)));
-    }
   }
 
   private static boolean mayGrow(RunView view, Duration wait) {

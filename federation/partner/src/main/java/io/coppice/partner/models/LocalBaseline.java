@@ -66,17 +66,6 @@ public final class LocalBaseline {
   }
 
   /**
-   * Whether the origin of a stored model is verified. One from before an upgrade is checked now.
-   */
-  public boolean isVerified(String name) throws InterruptedException {
-    ModelStore store = new ModelStore(home);
-    if (!store.isVerified(name)) {
-      finished.checkOldModel(name, log.runs());
-    }
-    return store.isVerified(name);
-  }
-
-  /**
    * Notes which runs have ended. A run may never be seen open, because it was short, or because the
    * link was down all the time.
    *

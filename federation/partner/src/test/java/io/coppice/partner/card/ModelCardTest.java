@@ -150,17 +150,15 @@ class ModelCardTest {
   }
 
   @Test
-  void theCardOfAnEarlierVersionSaysThatTheAnswersHaveChanged() throws IOException {
+  void theCardOfAnEarlierVersionCountsAsUnverified() throws IOException {
     Path file = directory.resolve("m.onnx");
     ModelCard card = weighted();
     card.json().remove("answer");
     card.write(file);
 
     assertThat(ModelCard.read(file).warnings())
-        .map(Diagnostic::toString)
-        .singleElement(STRING)
-        .contains("earlier version")
-        .endsWith("=0.25");
+        .extracting(Diagnostic::code)
+        .containsExactly("unverified-origin");
   }
 
   @Test
