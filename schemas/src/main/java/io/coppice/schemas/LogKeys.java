@@ -13,7 +13,7 @@ public final class LogKeys {
   /** What names of runs, agents and partners look like. */
   public static final String NAME = "[a-z0-9-]{1,64}";
 
-  /** The same in words. */
+  /** The rule for names, as error messages state it. */
   public static final String NAME_WORDS = "1 to 64 of a-z, 0-9 and '-'";
 
   private static final Pattern NAME_PATTERN = Pattern.compile(NAME);

@@ -58,7 +58,7 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
     this.writer = new SpecificDatumWriter<>(schema);
   }
 
-  /** What it writes. */
+  /** The writer schema. */
   public Schema schema() {
     return schema;
   }

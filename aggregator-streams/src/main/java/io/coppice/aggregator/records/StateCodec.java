@@ -38,7 +38,7 @@ public final class StateCodec {
         .orElse(null);
   }
 
-  /** Of entries that are in no topic of the log. */
+  /** The earlier schemas of entries that exist only in state stores. */
   static List<Schema> earlierStates() {
     try (InputStream file = StateCodec.class.getResourceAsStream("earlier-schemas.txt")) {
       return new String(file.readAllBytes(), UTF_8)

@@ -65,7 +65,7 @@ public final class RoundCoordinator implements Processor<byte[], byte[], byte[],
   /** The one state store. */
   public static final String STORE = RunStore.NAME;
 
-  /** Sinks. */
+  /** The names of the topology's sinks. */
   public static final String ROUNDS = "rounds";
 
   public static final String CLOSES = "closes";

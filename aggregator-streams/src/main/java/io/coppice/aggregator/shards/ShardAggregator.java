@@ -76,7 +76,7 @@ public final class ShardAggregator implements Processor<byte[], byte[], byte[], 
   /** The one state store. A cache would not help, because entries are never rewritten. */
   public static final String STORE = ReferenceStore.NAME;
 
-  /** Sinks. */
+  /** The names of the topology's sinks. */
   public static final String AGGREGATES = "aggregates";
 
   public static final String IMPORTANCE = "importance";

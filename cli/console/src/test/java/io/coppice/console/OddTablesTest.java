@@ -267,7 +267,8 @@ class OddTablesTest {
     Supplier<Optional<String>> fault =
         () ->
             DisclosureLimits.scalingFault(
-                RareValueSuppression.protect(run.fitToTrain(Datasets.open(directory, Split.TRAIN))),
+                RareValueSuppression.protect(
+                    run.preprocessToTrain(Datasets.open(directory, Split.TRAIN))),
                 run.definition());
     patients(i -> i == 7 ? 1e6 : 1);
     assertThat(fault.get()).isEmpty();

@@ -36,7 +36,6 @@ final class AggregateVerifier implements AutoCloseable {
   record Aggregates(
       List<AggregateShard> shards, long updateBytes, List<OptionalLong> firstOffsets, int voided) {
 
-    /** No aggregates. */
     static final Aggregates NONE = new Aggregates(List.of(), 0, List.of(), 0);
 
     /** The digest that the next round's ledger entry must name. */

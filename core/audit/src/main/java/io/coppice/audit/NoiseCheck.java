@@ -15,7 +15,7 @@ import java.util.Optional;
  */
 final class NoiseCheck {
 
-  /** Of the standard normal distribution. */
+  /** The upper quartile of the standard normal distribution. */
   private static final double QUARTILE = 0.6744;
 
   private long values;

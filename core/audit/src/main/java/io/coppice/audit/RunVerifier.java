@@ -54,7 +54,7 @@ public final class RunVerifier {
     /** Twice the processors, because some threads wait for the log. */
     public static final int DEFAULT_THREADS = 2 * Runtime.getRuntime().availableProcessors();
 
-    /** All of the run. */
+    /** Options that verify the whole run. */
     public static Options all() {
       return new Options(
           OptionalInt.empty(), OptionalInt.empty(), Optional.empty(), DEFAULT_THREADS);

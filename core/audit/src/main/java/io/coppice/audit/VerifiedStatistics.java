@@ -22,7 +22,7 @@ import java.util.function.Function;
 /** Reads the result of federated statistics from the signed updates, not from a checkpoint. */
 public final class VerifiedStatistics {
 
-  /** It is written shortly after the ledger has ended. */
+  /** How long to wait for the last aggregate, which is written after the ledger ends. */
   private static final Duration LAST_AGGREGATE = Duration.ofSeconds(20);
 
   private static final Duration POLL = Duration.ofMillis(500);

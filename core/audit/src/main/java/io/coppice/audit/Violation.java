@@ -149,7 +149,7 @@ public final class Violation extends RuntimeException {
     return topic;
   }
 
-  /** Its partition. */
+  /** The partition of the faulty record. */
   public int partition() {
     return partition;
   }

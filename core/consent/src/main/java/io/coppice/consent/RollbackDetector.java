@@ -60,7 +60,7 @@ public final class RollbackDetector implements AutoCloseable {
   private final ConsentPolicy consent;
   private final Optional<RelayTransport> relay;
   private final RecordSource source;
-  private final PeriodicTasks chores;
+  private final PeriodicTasks tasks;
   private final Consumer<Diagnostic> say;
 
   /** By run. Before the first round, the digest of the definition takes the seal's place. */
@@ -94,10 +94,10 @@ public final class RollbackDetector implements AutoCloseable {
     this.say = say;
     relay = Optional.of(log.cluster()).filter(ClusterConfig::isRelayed).map(RelayTransport::of);
     source = Transport.of(log.cluster()).source();
-    chores = new PeriodicTasks(failure -> say.accept(Diagnostic.info(failure)));
-    chores.every(Duration.ofMillis(500), () -> look(startOver));
+    tasks = new PeriodicTasks(failure -> say.accept(Diagnostic.info(failure)));
+    tasks.every(Duration.ofMillis(500), () -> look(startOver));
     relay.ifPresent(
-        one -> chores.every(Duration.ofSeconds(1), () -> one.awaitNews(chores::isClosed)));
+        one -> tasks.every(Duration.ofSeconds(1), () -> one.awaitNews(tasks::isClosed)));
   }
 
   /**
@@ -152,7 +152,7 @@ public final class RollbackDetector implements AutoCloseable {
     }
     lookedAt = now;
     for (long end = System.nanoTime() + LOOK.toNanos();
-        System.nanoTime() < end && !chores.isClosed(); ) {
+        System.nanoTime() < end && !tasks.isClosed(); ) {
       if (!isCompared && reader.hasReachedEnd()) {
         tellOwner();
         save();
@@ -266,7 +266,7 @@ public final class RollbackDetector implements AutoCloseable {
 
   @Override
   public void close() {
-    chores.close();
+    tasks.close();
     Utils.closeQuietly(reader, "the reader of the ledger");
     Utils.closeQuietly(source, "the reader of offsets");
   }

@@ -57,7 +57,7 @@ public record AgentData(
   }
 
   private Dataset toTrain(RunDefinition run, IntConsumer checkPeople) {
-    Dataset fitted = run.fitToTrain(train);
+    Dataset fitted = run.preprocessToTrain(train);
     if (!run.isPrivate()) {
       return RareValueSuppression.withoutWildValues(fitted);
     }

@@ -132,7 +132,8 @@ public interface Algorithm {
    *
    * @param sum the aggregate of the model's round
    */
-  default Optional<NoveltyDetector> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
+  default Optional<NoveltyDetector> noveltyDetector(
+      RunDefinition run, TrainedModel model, long[] sum) {
     return Optional.empty();
   }
 

@@ -397,10 +397,10 @@ public record RunDefinition(
    *
    * @throws DataFormatException if the data does not fit
    */
-  public Dataset fitToTrain(Dataset data) {
+  public Dataset preprocessToTrain(Dataset data) {
     return preprocess(
         hasDifferentialPrivacy()
-            ? data::fitByRecord
+            ? data::preprocessByRecord
             : isPrivate() ? data::preprocessPrivately : data::preprocess);
   }
 

@@ -48,7 +48,7 @@ class TableCasesTest {
     Dataset data =
         given.get("private").asBoolean()
             ? RareValueSuppression.protect(raw.preprocessPrivately(spec, shape))
-            : raw.fitToPredict(spec, shape);
+            : raw.preprocessToPredict(spec, shape);
 
     float[][] inputs = new float[data.size()][spec.inputs()];
     for (int i = 0; i < inputs.length; i++) {

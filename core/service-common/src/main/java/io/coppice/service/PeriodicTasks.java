@@ -33,7 +33,8 @@ public final class PeriodicTasks implements AutoCloseable {
 
   /** Runs a task after each pause. */
   public void every(Duration pause, Runnable task) {
-    threads.add(Thread.ofPlatform().name("chore").daemon().start(() -> repeat(pause, task)));
+    threads.add(
+        Thread.ofPlatform().name("periodic-task").daemon().start(() -> repeat(pause, task)));
   }
 
   private void repeat(Duration pause, Runnable task) {
@@ -47,7 +48,7 @@ public final class PeriodicTasks implements AutoCloseable {
         return;
       } catch (RuntimeException | OutOfMemoryError e) {
         if (!isClosed && told.add(UserError.sentence(e))) {
-          LOG.warn("a chore has failed", e);
+          LOG.warn("a periodic task has failed", e);
           report(UserError.sentence(e));
         }
       }

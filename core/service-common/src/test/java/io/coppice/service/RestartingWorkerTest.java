@@ -52,21 +52,21 @@ class RestartingWorkerTest {
 
   @Test
   void workThatFailsStartsOverAndEndsWhenItIsStopped() throws Exception {
-    var supervised =
+    var restarting =
         new RestartingWorker<>("keeper", () -> RunContext.of("r"), Attempt::new, failures);
-    supervised.start();
-    while (supervised.fault().isEmpty()) {
+    restarting.start();
+    while (restarting.fault().isEmpty()) {
       Thread.sleep(10);
     }
-    assertThat(supervised.fault()).contains("keeper: The link is down.");
+    assertThat(restarting.fault()).contains("keeper: The link is down.");
     while (attempts.size() < 2) {
       Thread.sleep(10);
     }
     attempts.get(1).begun.await();
-    assertThat(supervised.fault()).isEmpty();
-    assertThat(supervised.isAlive()).isTrue();
-    supervised.close();
-    assertThat(supervised.isAlive()).isFalse();
+    assertThat(restarting.fault()).isEmpty();
+    assertThat(restarting.isAlive()).isTrue();
+    restarting.close();
+    assertThat(restarting.isAlive()).isFalse();
     assertThat(failures.count()).isEqualTo(1);
     assertThat(attempts).extracting(attempt -> attempt.run).containsExactly("r", "r");
   }

@@ -83,7 +83,7 @@ public final class PartnerNode implements AutoCloseable {
   private static final int NEWS_LINES = 12;
   private static final Duration LOOK = Duration.ofMillis(500);
 
-  private final PeriodicTasks chores = new PeriodicTasks(this::complain);
+  private final PeriodicTasks tasks = new PeriodicTasks(this::complain);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final PartnerHome home;
   private final Consumer<PartnerEvent> listener;
@@ -370,10 +370,10 @@ public final class PartnerNode implements AutoCloseable {
   private void takePart() {
     RelayTransport.of(log.cluster()).onReconnection(this::mention);
     RelayTransport.of(log.cluster()).onProgress(this::detail);
-    chores.every(LOOK, new Watch());
-    chores.every(Duration.ofSeconds(2), new Asking());
-    chores.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
-    chores.every(Duration.ofHours(1), this::renewVoucher);
+    tasks.every(LOOK, new Watch());
+    tasks.every(Duration.ofSeconds(2), new Asking());
+    tasks.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
+    tasks.every(Duration.ofHours(1), this::renewVoucher);
     files.ifPresent(OwnFiles::watch);
     detector = new RollbackDetector(consent, log, this::say, this::startOver);
   }
@@ -489,7 +489,7 @@ public final class PartnerNode implements AutoCloseable {
   /** Stops all work, and releases the directory. A later start resumes the unfinished runs. */
   @Override
   public void close() {
-    chores.close();
+    tasks.close();
     agent.close();
     keeper.close();
     Utils.closeQuietly(detector, "the rollback detector");
@@ -512,8 +512,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     void watch() {
-      chores.every(data.interval(), this::takeNewData);
-      chores.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
+      tasks.every(data.interval(), this::takeNewData);
+      tasks.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
     }
 
     private void takeNewData() {

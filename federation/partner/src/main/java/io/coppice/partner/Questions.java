@@ -56,7 +56,7 @@ final class Questions {
   /** The subjects of all questions so far. A "no" counts until the next start. */
   private final Set<List<?>> asked = new HashSet<>();
 
-  /** They take long to compute, on purpose. */
+  /** A cache, because the words of a key are deliberately slow to compute. */
   private final Map<Partner, String> keyWords = new HashMap<>();
 
   Questions(PartnerHome home, EventLog log, Approver approver, Consumer<String> say) {

@@ -62,10 +62,10 @@ final class ClientThrottle implements NettyServerCustomizer {
 
   static final AttributeKey<Connection> CONNECTION = AttributeKey.valueOf("coppice-connection");
 
-  /** Of each partner, and of all strangers together. */
+  /** The limit for each partner, and for all unauthenticated clients together. */
   static final int MAX_CONNECTIONS = 500;
 
-  /** Of a client's requests and answers that are on their way. */
+  /** The limit for the requests and responses that one client has in flight. */
   private static final long MAX_BYTES = 16 << 20;
 
   // Prices, in nanoseconds of one core. They are several times what the work takes.
@@ -80,7 +80,7 @@ final class ClientThrottle implements NettyServerCustomizer {
   /** For a byte of the log that is read and hashed, whether it is sent or not. */
   private static final long SCAN = 20;
 
-  /** For a repeated commit, which the relay looks for in the log. */
+  /** The price of a repeated commit, because the relay must search the log for it. */
   private static final long SEARCH = 200_000_000;
 
   /** The client picks one, and others cost the relay many times as much. All clients have P-256. */
@@ -128,7 +128,7 @@ final class ClientThrottle implements NettyServerCustomizer {
   /** The least recently used first, as in the pools of partners. */
   private final Set<Connection> strangers = new LinkedHashSet<>();
 
-  /** Of all answers that are on their way. */
+  /** The total size of the responses in flight. */
   private long answerBytes;
 
   ClientThrottle(Sessions sessions, Optional<SSLContext> tls, Path spools) {
@@ -234,7 +234,7 @@ final class ClientThrottle implements NettyServerCustomizer {
 
     @Override
     public void onInitialPipelineBuilt() {
-      channel.pipeline().addAfter("http-server-codec", "gate", this);
+      channel.pipeline().addAfter("http-server-codec", "throttle", this);
     }
 
     @Override

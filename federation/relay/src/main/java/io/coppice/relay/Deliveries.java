@@ -30,7 +30,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
   /** The same for an index, whose entries have about 1 kB at most. */
   private static final int CROWDED_ENTRIES = 50;
 
-  /** Of the log, for one answer with values. */
+  /** How often one response may read from the log. */
   private static final int MAX_READS = 8;
 
   /** Records of other runs move the offsets at once, but wake nobody who waits at the end. */

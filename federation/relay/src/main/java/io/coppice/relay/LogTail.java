@@ -95,7 +95,7 @@ final class LogTail {
     ends.forEach((place, end) -> parts.put(place, new Part(end)));
   }
 
-  /** Where to read on. */
+  /** The next offset to read in each partition. */
   synchronized Map<Place, Long> next() {
     Map<Place, Long> next = new HashMap<>();
     parts.forEach((place, part) -> next.put(place, part.next));

@@ -150,8 +150,8 @@ public final class RelayServer implements Service {
     this.serdes = log.serdes();
     this.topicPrefix = log.cluster().topicPrefix();
     log.serdes().registerAll(topicPrefix);
-    WriteQuotas allowances = new WriteQuotas(serdes);
-    this.reads = new Reads(log.cluster(), allowances::follow, failures);
+    WriteQuotas quotas = new WriteQuotas(serdes);
+    this.reads = new Reads(log.cluster(), quotas::follow, failures);
     this.news = new ChangeNotifier(reads.tail(), this::partnerLines);
     this.http = context(endpoint).singletons(this).start();
     EmbeddedServer server = http.getBean(EmbeddedServer.class);
@@ -160,7 +160,7 @@ public final class RelayServer implements Service {
     http.getBean(NettyServerCustomizer.Registry.class)
         .register(new ClientThrottle(sessions, endpoint.tls(), spools));
     String id = topicPrefix + "relay." + endpoint.listen().getPort();
-    this.writes = new Writes(log, id, new Uploads(spools), reads, allowances, failures);
+    this.writes = new Writes(log, id, new Uploads(spools), reads, quotas, failures);
     try {
       server.start();
     } catch (ServerStartupException e) {

@@ -18,10 +18,10 @@ import java.util.function.Predicate;
 /** The parts of transactions that are not committed yet. They wait on disk, and take no heap. */
 final class Uploads implements AutoCloseable {
 
-  /** Of a partner, which may have many agents. */
+  /** The limit of open uploads per partner, which may have many agents. */
   static final int MAX = 100;
 
-  /** Of those, so many may exceed {@link Wire#PART_BYTES}. */
+  /** How many of a partner's open uploads may exceed {@link Wire#PART_BYTES}. */
   static final int MAX_LARGE = 8;
 
   private static final Duration LONGEST_SILENCE = Duration.ofHours(1);

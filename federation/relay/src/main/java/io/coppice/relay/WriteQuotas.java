@@ -100,7 +100,7 @@ final class WriteQuotas {
                 (_, time) -> Math.max(now, time == null ? 0 : time) + more * MILLIS_PER_BYTE));
   }
 
-  /** For a transaction that was not written after all. */
+  /** Refunds the bytes of a transaction that was not written. */
   void giveBack(Map<Writer, Long> bytes) {
     bytes.forEach(
         (writer, less) ->

@@ -88,7 +88,7 @@ final class Writes implements AutoCloseable {
   private final Transport kafka;
   private final String transactionalId;
   private final WriteChecks checks;
-  private final WriteQuotas allowances;
+  private final WriteQuotas quotas;
   private final Reads reads;
   private final Uploads uploads;
   private final Semaphore budget = new Semaphore(BUDGET_KB, true);
@@ -106,13 +106,13 @@ final class Writes implements AutoCloseable {
       String transactionalId,
       Uploads uploads,
       Reads reads,
-      WriteQuotas allowances,
+      WriteQuotas quotas,
       Counter failures) {
     this.uploads = uploads;
     this.kafka = Transport.of(log.cluster());
     this.transactionalId = transactionalId;
     this.checks = new WriteChecks(log, reads::partitions);
-    this.allowances = allowances;
+    this.quotas = quotas;
     this.reads = reads;
     this.writer = new RestartingWorker<>("relay-writer", () -> null, Writer::new, failures);
   }
@@ -128,7 +128,7 @@ final class Writes implements AutoCloseable {
 
   /** Ends an upload that nobody needs. */
   void checkOpen(Partner partner, String id, String run, long round) {
-    if (allowances.isClosed(run, round)) {
+    if (quotas.isClosed(run, round)) {
       uploads.forget(new Id(partner.name(), id));
       throw Refusal.of(410, "Round %d of run %s takes no more updates.", round, run);
     }
@@ -191,7 +191,7 @@ final class Writes implements AutoCloseable {
               partner,
               whole,
               (records, bytes) -> {
-                allowances.giveBack(bytes);
+                quotas.giveBack(bytes);
                 return CompletableFuture.completedFuture(Mark.of(records));
               });
       Optional<Entry> found = find(partner, mark, request.connection());
@@ -207,8 +207,7 @@ final class Writes implements AutoCloseable {
           waiting.add(commit);
           return commit
               .done()
-              .whenComplete(
-                  (_, failure) -> allowances.giveBack(failure == null ? Map.of() : bytes));
+              .whenComplete((_, failure) -> quotas.giveBack(failure == null ? Map.of() : bytes));
         });
   }
 
@@ -236,7 +235,7 @@ final class Writes implements AutoCloseable {
       try {
         records = whole.read();
         bytes = checks.check(partner, records);
-        allowances.take(bytes);
+        quotas.take(bytes);
       } finally {
         turn.release();
       }

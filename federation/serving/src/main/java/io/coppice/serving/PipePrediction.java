@@ -103,7 +103,7 @@ public final class PipePrediction {
       Optional<Map<String, Object>> titles = Optional.empty();
       if (answer.isPresent()) {
         waiting.add(row(++number, answer.get(), namesModel));
-        predictor.counts.add(answer.get().prediction());
+        predictor.metrics.add(answer.get().prediction());
         if (!answer.get().isBroken() || waiting.size() == MAX_BROKEN) {
           titles = Optional.of(waiting.getLast());
         }

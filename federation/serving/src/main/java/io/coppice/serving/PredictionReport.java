@@ -156,10 +156,10 @@ public final class PredictionReport {
         new ArrayList<>((data.size() < Drift.MIN_SAMPLES ? data : answers.inputs()).notes());
     rows.ifPresent(table -> notes.addAll(table.notes()));
     notes.addAll(aboutPictures);
-    PredictionMetrics counts = new PredictionMetrics();
-    IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(counts::add);
-    data.leftOutRows().stream().forEach(_ -> counts.add(LEFT_OUT));
-    notes.add(Diagnostic.info(counts.summary()));
+    PredictionMetrics metrics = new PredictionMetrics();
+    IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(metrics::add);
+    data.leftOutRows().stream().forEach(_ -> metrics.add(LEFT_OUT));
+    notes.add(Diagnostic.info(metrics.summary()));
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
       notes.add(

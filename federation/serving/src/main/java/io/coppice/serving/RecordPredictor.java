@@ -38,7 +38,7 @@ public final class RecordPredictor {
 
   final CurrentModel current;
   final RowReader reader;
-  final PredictionMetrics counts;
+  final PredictionMetrics metrics;
   final PrintWriter err;
   private final String source;
   private final Set<String> told = new HashSet<>();
@@ -53,11 +53,11 @@ public final class RecordPredictor {
       CurrentModel current,
       TableOptions options,
       String source,
-      PredictionMetrics counts,
+      PredictionMetrics metrics,
       PrintWriter err) {
     this.current = current;
     this.source = source;
-    this.counts = counts;
+    this.metrics = metrics;
     this.err = err;
     reader = new RowReader(current.data(), options);
     drift = new Drift(current.data(), current.model().window());

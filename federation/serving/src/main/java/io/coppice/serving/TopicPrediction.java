@@ -122,13 +122,13 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
    * @throws UserError if trying again cannot help
    */
   public void run(StopSignal stop) throws Exception {
-    predictor.counts.setFault(Optional.of("Connecting to " + input.brokers() + "."));
+    predictor.metrics.setFault(Optional.of("Connecting to " + input.brokers() + "."));
     inputPartitions =
         stop.untilThere(predictor.err, () -> input.partitions(Optional.empty(), predictor.err));
     outputPartitions =
         stop.untilThere(
             predictor.err, () -> output.partitions(Optional.of(inputPartitions), predictor.err));
-    predictor.counts.setFault(Optional.empty());
+    predictor.metrics.setFault(Optional.empty());
     predictor.err.printf(
         "Answering the topic %s in %s, as a member of the consumer group %s. Ctrl-C ends it.%n",
         input.name(), output.name(), group);
@@ -140,7 +140,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
           throw output.refusal(e);
         }
         String why = UserError.sentence(e instanceof KafkaException ? Failures.root(e) : e);
-        if (predictor.counts.setFault(Optional.of(why))) {
+        if (predictor.metrics.setFault(Optional.of(why))) {
           predictor.err.println(
               Diagnostic.warning(
                   "answers-paused", "Answers are paused, but no record is lost. " + why));
@@ -179,9 +179,9 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
           continue;
         }
         heardAt = System.nanoTime();
-        predictor.counts.setLag(
+        predictor.metrics.setLag(
             owned.keySet().stream().mapToLong(own -> member.currentLag(own).orElse(0)).sum());
-        if (predictor.counts.setFault(Optional.empty())) {
+        if (predictor.metrics.setFault(Optional.empty())) {
           predictor.err.println("Answering again.");
         }
       }
@@ -291,7 +291,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
     producer.commitTransaction();
     hasCommits = true;
-    answers.forEach(answer -> predictor.counts.add(answer.prediction()));
+    answers.forEach(answer -> predictor.metrics.add(answer.prediction()));
   }
 
   private Answer answer(ConsumerRecord<byte[], byte[]> record, RowWindows windows) {

@@ -14,7 +14,6 @@ record Comparison(int batch, Side dense, Side pruned, double largestLogitDiffere
     return dense.percentile(50) / pruned.percentile(50);
   }
 
-  /** Images per second. */
   double imagesPerSecond(Side side) {
     return batch * 1000 / side.mean();
   }

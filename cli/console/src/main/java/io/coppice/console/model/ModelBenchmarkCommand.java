@@ -69,6 +69,7 @@ final class ModelBenchmarkCommand extends Subcommand {
 
   private Dataset preprocess(Dataset found, TrainedModel model) {
     return UserError.reading(
-        "--data", () -> found.fitToPredict(model.data(), model.architecture().stack().input()));
+        "--data",
+        () -> found.preprocessToPredict(model.data(), model.architecture().stack().input()));
   }
 }

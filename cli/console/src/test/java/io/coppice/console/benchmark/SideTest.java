@@ -46,10 +46,10 @@ class SideTest {
             List.of(new Feature.Number("a", 0, 1, OptionalDouble.empty())));
     Path file = directory.resolve("a.csv");
     Files.writeString(file, "a,label\n1,no\n2,\n3,perhaps\n4,yes\n");
-    Dataset some = Datasets.open(file, Split.TEST).fitToPredict(run, new Shape(1, 1, 1));
+    Dataset some = Datasets.open(file, Split.TEST).preprocessToPredict(run, new Shape(1, 1, 1));
     assertThat(new Side(some).accuracy()).hasValue(0.5);
     Files.writeString(file, "a,b\n1,3\n2,3\n");
-    Dataset none = Datasets.open(file, Split.TEST).fitToPredict(run, new Shape(1, 1, 1));
+    Dataset none = Datasets.open(file, Split.TEST).preprocessToPredict(run, new Shape(1, 1, 1));
     assertThat(new Side(none).accuracy()).isEmpty();
   }
 }

@@ -377,7 +377,7 @@ public final class LocalData {
 
   /** Each agent limits a record by itself, so a person at two agents would count twice. */
   private void checkRecords(RunDefinition run, List<AgentData> agents) {
-    UserError.reading("--data", () -> run.fitToTrain(train));
+    UserError.reading("--data", () -> run.preprocessToTrain(train));
     if (agents.stream().mapToInt(agent -> agent.train().records().length).sum()
         > train.records().length) {
       throw UserError.badInput(
@@ -391,7 +391,7 @@ public final class LocalData {
   private void checkPeople(RunDefinition run, List<AgentData> agents) {
     int fewest =
         agents.stream()
-            .map(agent -> UserError.reading("--data", () -> run.fitToTrain(agent.train())))
+            .map(agent -> UserError.reading("--data", () -> run.preprocessToTrain(agent.train())))
             .mapToInt(RareValueSuppression::people)
             .min()
             .orElseThrow();

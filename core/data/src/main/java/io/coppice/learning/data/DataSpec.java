@@ -63,7 +63,7 @@ public record DataSpec(
   /** Usual limit for the share of unusable samples. */
   public static final double USUAL_LEFT_OUT = 0.05;
 
-  /** Characters. */
+  /** A length in characters. */
   public static final int LONGEST_NAME = 200;
 
   private static final ObjectMapper JSON =
@@ -219,7 +219,7 @@ public record DataSpec(
     return type == String.class ? "a text" : type.isRecord() ? "a group" : "a number";
   }
 
-  /** Without what is empty. */
+  /** The JSON form, which omits empty fields. */
   public ObjectNode toJson() {
     return JSON.valueToTree(this);
   }

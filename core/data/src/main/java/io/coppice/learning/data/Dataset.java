@@ -69,7 +69,7 @@ public final class Dataset {
       return channels * height * width;
     }
 
-    /** Those above 1. */
+    /** The lengths of the axes, without those of length 1. */
     List<Integer> lengths() {
       return Stream.of(channels, height, width).filter(length -> length > 1).toList();
     }
@@ -512,7 +512,7 @@ public final class Dataset {
    *     names people
    */
   public Dataset preprocessPrivately(DataSpec spec, io.coppice.learning.nn.Shape input) {
-    Dataset all = fitAll(spec, input);
+    Dataset all = preprocessAll(spec, input);
     if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.USUAL_LEFT_OUT) {
       checkClasses(spec);
     }
@@ -535,12 +535,12 @@ public final class Dataset {
    * @throws DataFormatException if a column is missing or names people, or a row is in samples of
    *     several records
    */
-  public Dataset fitByRecord(DataSpec spec, io.coppice.learning.nn.Shape input) {
+  public Dataset preprocessByRecord(DataSpec spec, io.coppice.learning.nn.Shape input) {
     people.checkWindows();
-    return fitAll(spec, input);
+    return preprocessAll(spec, input);
   }
 
-  private Dataset fitAll(DataSpec spec, io.coppice.learning.nn.Shape input) {
+  private Dataset preprocessAll(DataSpec spec, io.coppice.learning.nn.Shape input) {
     Dataset shaped = shaped(input, spec.imageFit());
     IntFunction<String> names = samples.privateLabels(this, spec);
     Dataset all =
@@ -558,7 +558,7 @@ public final class Dataset {
    *
    * @throws DataFormatException if a column is missing
    */
-  public Dataset fitToPredict(DataSpec spec, io.coppice.learning.nn.Shape input) {
+  public Dataset preprocessToPredict(DataSpec spec, io.coppice.learning.nn.Shape input) {
     Dataset all = shaped(input, spec.imageFit()).labelledBy(spec.label(), spec.target());
     return all.with(all.samples, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
   }

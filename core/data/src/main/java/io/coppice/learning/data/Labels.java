@@ -45,7 +45,7 @@ public record Labels(
   /** Numbers that occur in fewer samples on average are predicted as numbers, not as classes. */
   private static final int SAMPLES_OF_A_CLASS = 5;
 
-  /** So many different numbers may be classes anyway. */
+  /** Numeric labels with up to this many distinct values may be classes. */
   private static final int MAX_FEW_CLASSES = 20;
 
   private static final Pattern WHOLE = Pattern.compile("-?[0-9]{1,18}");

@@ -33,7 +33,7 @@ public final class Moments {
         channels.stream().map(Moments::deviation).toList());
   }
 
-  /** From how often each number occurs, at least once. */
+  /** The moments of a histogram whose counts are all positive. */
   public static Moments of(Map<Double, Long> counts) {
     Moments moments = new Moments();
     counts.forEach(moments::add);

@@ -14,7 +14,7 @@ public sealed interface Distribution {
 
   String name();
 
-  /** With those whose value is missing. */
+  /** The number of rows, including those whose value is missing. */
   long rows();
 
   long missing();

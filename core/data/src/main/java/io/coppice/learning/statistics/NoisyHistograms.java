@@ -125,16 +125,17 @@ public final class NoisyHistograms {
   /**
    * A table as {@link #ofPerson} takes it. No value makes this fail.
    *
-   * @throws DataFormatException as {@link Dataset#fitByRecord}, or if samples have several rows
+   * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or if samples have several
+   *     rows
    */
   public Dataset preprocess(Dataset table) {
     if (table.width() > 1) {
       throw new DataFormatException("The run counts single rows, but these samples are windows.");
     }
-    return table.fitByRecord(raw, new Shape(raw.inputs(), 1, 1));
+    return table.preprocessByRecord(raw, new Shape(raw.inputs(), 1, 1));
   }
 
-  /** What the {@linkplain #preprocess fitted} rows of one person add to the sum. */
+  /** What the {@linkplain #preprocess preprocessed} rows of one person add to the sum. */
   public long[] ofPerson(Dataset rows) {
     long[] sum = new long[length()];
     float[] inputs = new float[rows.sampleSize()];

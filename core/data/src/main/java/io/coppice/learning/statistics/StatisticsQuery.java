@@ -64,7 +64,7 @@ public record StatisticsQuery(DataSpec spec) {
             : asked.with(proposed.classes(), List.of()));
   }
 
-  /** With the label, which is the last one. */
+  /** The number of columns, including the label, which comes last. */
   private int columns() {
     return spec.columns().size() + 1;
   }

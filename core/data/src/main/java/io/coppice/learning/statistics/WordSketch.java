@@ -42,7 +42,7 @@ final class WordSketch {
   /** Of one agent. The sum can be read up to about 180 different ones. */
   private static final int MAX_PIECES = 130;
 
-  /** Of all agents, when they share the room. */
+  /** The number of pieces that all agents together may add to a shared sketch. */
   private static final int SHARED_PIECES = 160;
 
   /** Length of the vector. A bucket has its rows, and then the fields. */

@@ -13,7 +13,7 @@ final class AllWeightGradients {
 
   private final float[] gradients;
 
-  /** Of the steps since {@link #forget}. Null if there were none. */
+  /** Sums over the steps since {@link #forget}; null if there were none. */
   private float[] sums;
 
   private final Consumer<float[]> computation;

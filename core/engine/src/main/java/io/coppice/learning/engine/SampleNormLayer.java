@@ -17,7 +17,7 @@ final class SampleNormLayer extends NormLayer {
   /** Neighbouring values with the same scale and bias. */
   private final int sharing;
 
-  /** Of every group and sample, used by the last forward pass. */
+  /** The mean of each group and sample in the last forward pass. */
   private final double[] mean;
 
   private final double[] inverseDeviation;

@@ -24,7 +24,7 @@ public record PhotoChecks(OptionalDouble brightness, Optional<NoveltyDetector> k
   /** The key of {@link #brightness} in a model card. */
   public static final String BRIGHTNESS = "brightness";
 
-  /** Of the brightness of the training photos. */
+  /** A photo is dark below this fraction of the training photos' brightness. */
   private static final double MUCH_DARKER = 0.7;
 
   /** Noise hides what a picture shows, so its sides are cut into so many blocks for their means. */

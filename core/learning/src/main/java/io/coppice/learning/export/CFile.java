@@ -88,7 +88,7 @@ public final class CFile {
     return constantBytes;
   }
 
-  /** Without the stack, and the caller's input and output. */
+  /** The RAM that the model needs, excluding the stack and the caller's input and output. */
   public long ramBytes() {
     return (long) Float.BYTES * floats;
   }

@@ -49,7 +49,7 @@ public final class Predictions {
   /** The same with answers that follow thresholds. */
   public Predictions(TrainedModel model, Dataset data, Thresholds thresholds) {
     LayerStack stack = model.architecture().stack();
-    inputs = data.fitToPredict(model.data(), stack.input());
+    inputs = data.preprocessToPredict(model.data(), stack.input());
     predicted = new int[inputs.size()];
     favoured = new int[inputs.size()];
     values = new double[inputs.size()][];
@@ -193,7 +193,7 @@ public final class Predictions {
     return inputs.isKnown(sample) && favoured[sample] == inputs.label(sample) ? 0 : 1;
   }
 
-  /** Of at least one labelled sample; without AUC. */
+  /** The classification metrics, without AUC. Needs at least one labelled sample. */
   public ClassMetrics classMetrics() {
     return classMetrics(Thresholds.NONE);
   }

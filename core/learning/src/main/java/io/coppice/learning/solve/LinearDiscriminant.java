@@ -280,7 +280,7 @@ public final class LinearDiscriminant implements Solver {
     }
   }
 
-  /** Within classes. */
+  /** The pooled within-class covariance. */
   private double[][] covariance(double[] sums, List<Means> classes, double images) {
     double[][] matrix = Gram.read(DoubleBuffer.wrap(sums), features);
     for (int i = 0; i < features; i++) {

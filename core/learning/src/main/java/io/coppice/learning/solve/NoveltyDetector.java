@@ -39,7 +39,7 @@ public record NoveltyDetector(
   /** At least this share of the mean variance is added to each variance; more with few images. */
   private static final double RIDGE = 0.01;
 
-  /** Fewer cannot show where the limit is. */
+  /** Fewer photos cannot calibrate the distance limit. */
   private static final int MIN_PHOTOS = 20;
 
   private static final int MAX_PHOTOS = 1000;

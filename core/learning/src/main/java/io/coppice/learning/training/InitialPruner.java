@@ -70,7 +70,7 @@ public final class InitialPruner {
       int batchSize,
       double learningRate) {}
 
-  /** Follows the stage. */
+  /** Receives the progress of initial pruning. */
   @FunctionalInterface
   public interface Progress {
 
@@ -248,7 +248,7 @@ public final class InitialPruner {
           : Math.min(1.5 * guessing, (1 + guessing) / 2);
     }
 
-    /** Of the first batches, as many as a local round has. */
+    /** The accuracy on as many batches as a local round has. */
     private double accuracy() {
       int correct = 0;
       for (int from = 0; from < samplesPerRound; from += network.batch()) {

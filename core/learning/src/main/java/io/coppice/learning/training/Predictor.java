@@ -59,7 +59,7 @@ public final class Predictor implements AutoCloseable {
     return this;
   }
 
-  /** Images of a batch. */
+  /** The batch size. */
   public int batch() {
     return network.batch();
   }

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
  */
 public final class Growth {
 
-  /** Of the units that a group has in the full network. */
+  /** The units to add, as a percentage of their group's size in the full network. */
   private static final int NEW_PERCENT = 30;
 
   /** Replaces 0 in an active weight. It is too small to change an answer. */

@@ -135,7 +135,7 @@ public final class Admission {
             run.keepers().size());
   }
 
-  /** That of an absent keeper is empty. */
+  /** Whether the bytes can be a key encapsulation, which is empty for an absent keeper. */
   private boolean isEncapsulation(ByteBuffer bytes) {
     return Blinder.isEncapsulation(bytes) || (run.mayLackKeepers() && !bytes.hasRemaining());
   }

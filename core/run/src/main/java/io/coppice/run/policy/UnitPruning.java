@@ -30,7 +30,7 @@ public final class UnitPruning implements MaskPolicy {
 
   public static final String NAME = "units";
 
-  /** Those that cut. They follow each other without a gap. */
+  /** The number of consecutive decisions that remove units. */
   public static final int DECISIONS = 6;
 
   /** Shortest run in which each decision gets a round of its own. */
@@ -172,7 +172,7 @@ public final class UnitPruning implements MaskPolicy {
       this.fullCost = UnitDecision.cost(units, all(units), costs);
     }
 
-    /** Of a weight. Masks cannot change the cost of other layers. */
+    /** The cost of one weight of a prunable layer. */
     private static double cost(LayerStack.Placed placed) {
       int positions = placed.layer().output(placed.input()).positions();
       return placed.layer().prunable() ? positions + (double) MEMORY_COST : 0;

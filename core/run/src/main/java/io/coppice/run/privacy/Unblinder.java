@@ -98,7 +98,7 @@ public final class Unblinder {
     return noise;
   }
 
-  /** Above 0, and at most 1. */
+  /** A uniform random number in (0, 1]. */
   private static double uniform(ByteBuffer random) {
     return ((random.getLong() >>> 11) + 1) * 0x1p-53;
   }

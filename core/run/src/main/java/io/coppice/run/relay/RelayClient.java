@@ -147,7 +147,7 @@ public final class RelayClient {
     }
   }
 
-  /** Asks as a partner. */
+  /** Sends an authenticated request. */
   byte[] ask(Request request) {
     return ask(request, PATIENCE);
   }

@@ -42,7 +42,7 @@ final class RelaySink implements RecordSink {
 
   private long bytes;
 
-  /** Of the open transaction. */
+  /** The id of the open transaction. */
   private String id;
 
   /** How many parts the relay has, and their bytes. */
@@ -58,7 +58,7 @@ final class RelaySink implements RecordSink {
 
   private BooleanSupplier stopped;
 
-  /** Follows the link. */
+  /** The size of an upload's parts, which adapts to the speed of the link. */
   private int partBytes = 2 * Wire.MIN_PART_BYTES;
 
   RelaySink(RelayTransport relay) {
@@ -141,7 +141,7 @@ final class RelaySink implements RecordSink {
   private final class Part {
     private final boolean mayCommit;
 
-    /** Of the last try; null before the first. */
+    /** The request body of the last attempt; null before the first. */
     private byte[] body;
 
     private long start;

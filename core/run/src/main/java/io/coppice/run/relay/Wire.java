@@ -35,7 +35,7 @@ public final class Wire {
   /** Below this, headers and round trips cost more than a broken part. */
   public static final int MIN_PART_BYTES = 8 << 10;
 
-  /** Of a transaction. */
+  /** The limit for one transaction. */
   public static final int MAX_PARTS = 10_000;
 
   /** The relay answers sooner if there are records. Some proxies cut connections after 30 s. */

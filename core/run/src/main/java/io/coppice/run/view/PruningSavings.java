@@ -164,7 +164,7 @@ public record PruningSavings(List<Row> rows, String note) {
     }
   }
 
-  /** Those with active weights, in one prediction. */
+  /** The multiplications with active weights in one prediction. */
   private static long multiplications(TrainedModel model) {
     long sum = 0;
     for (LayerStack.Placed placed : model.architecture().stack().parameterised()) {

@@ -61,7 +61,7 @@ final class LiveRun {
     private long closedAt;
     private long decidedAt;
 
-    /** Of the state in which it changed last. */
+    /** The version of the state at the last change. */
     private long version;
   }
 
@@ -99,7 +99,7 @@ final class LiveRun {
     return view.run();
   }
 
-  /** Of the state in which the run changed last. */
+  /** The version of the state at the run's last change. */
   long version() {
     return version;
   }

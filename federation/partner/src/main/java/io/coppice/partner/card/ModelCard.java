@@ -273,10 +273,10 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
    */
   public ModelCard knowing(RunDefinition run, long[] sum, Dataset photos, boolean isUnseen) {
     LayerStack stack = model.architecture().stack();
-    Dataset inputs = photos.fitToPredict(model.data(), stack.input());
+    Dataset inputs = photos.preprocessToPredict(model.data(), stack.input());
     return with(
         run.algorithm()
-            .knownPhotos(run, model, sum)
+            .noveltyDetector(run, model, sum)
             .map(
                 found ->
                     found.limitedBy(

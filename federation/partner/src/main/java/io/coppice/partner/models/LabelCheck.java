@@ -65,7 +65,7 @@ public final class LabelCheck {
     RunModel model = TrainedModels.best(log, view);
     List<String> classes = run.dataSpec().classes();
     try (Evaluator evaluator = run.evaluator()) {
-      Dataset fitted = agreed.fitToTrain(data);
+      Dataset fitted = agreed.preprocessToTrain(data);
       Metrics own =
           evaluator
               .evaluate(model.parameters(), model.mask(), fitted.subset(some(fitted.size())))

@@ -16,7 +16,7 @@ record Origin(String series, Trust trust) {
 
   private static final String DIRECTORY = "origins";
 
-  /** From least to most. */
+  /** Levels of trust, in ascending order. */
   enum Trust {
     NOBODY("Its initial weights were traced back to a seed or the pretrained MobileNet."),
     KEEPERS("For the links to earlier runs, you rely on the signatures of their keepers."),

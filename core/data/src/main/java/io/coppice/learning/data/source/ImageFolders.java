@@ -115,7 +115,7 @@ final class ImageFolders {
       return !images.isEmpty() || !folders.isEmpty();
     }
 
-    /** In one line. */
+    /** The folder's name, safe to print on one line. */
     String name() {
       return Notation.composed(path.getFileName().toString()).strip().replaceAll("\\R", " ");
     }

@@ -33,7 +33,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
 
   private static final int MAX_SHOWN = 4;
 
-  /** Characters. */
+  /** A length in characters. */
   private static final int LONGEST_LIST = 100;
 
   /**
@@ -174,7 +174,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
         + (count < columns.size() ? " and " + (columns.size() - count) + " more" : "");
   }
 
-  /** As a shell needs it. */
+  /** The column's name, quoted for a shell. */
   private static String quoted(Column column) {
     return column.name().matches("[\\w.-]+") ? column.name() : "\"" + column.name() + "\"";
   }
@@ -185,7 +185,7 @@ record ClassColumn(Optional<Column> column, Optional<Diagnostic> remark) {
     return !isOther && values >= 2 && values <= MAX_CLASSES && values * 2 <= column.size();
   }
 
-  /** With its values, unless they are many or long. */
+  /** The column's name and its values, unless they are many or long. */
   private static String described(Column column) {
     List<String> values =
         column.dictionary().stream().skip(1).sorted(Labels.BY_NUMBER_OR_NAME).toList();

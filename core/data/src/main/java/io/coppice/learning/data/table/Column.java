@@ -79,7 +79,7 @@ final class Column {
     this.keepsWords = keepsWords;
   }
 
-  /** What runs call it. */
+  /** The column's name in a run's definition. */
   String name() {
     return name;
   }

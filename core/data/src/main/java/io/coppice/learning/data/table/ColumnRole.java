@@ -19,7 +19,7 @@ enum ColumnRole {
   PARTS("marks training and test rows"),
   DATES("holds dates or times");
 
-  /** So many names are people, however many rows each has. */
+  /** With this many distinct names, a column identifies people, however many rows each has. */
   static final int MANY = 50;
 
   /** Up to this many codes, such as A1 to A10, are a category. */
@@ -58,13 +58,13 @@ enum ColumnRole {
   private static final String SERIES =
       NOUN.formatted("unit|engine|sensor|asset|vehicle|station|series|session");
 
-  /** These name things only if they have many values. */
+  /** Titles that mark an identifier only if the column has many distinct values. */
   private static final String NUMBERED = ".+ (nr|no|nbr|number|key)|case|record|unit|batch|lot";
 
-  /** These name things only if they differ in every row. */
+  /** Titles that mark an identifier only if the column differs in every row. */
   private static final String UNIQUE = "(.* )?(nr|no|num|number|index|idx|key|row|code)|.*id";
 
-  /** These are categories, even with many values. */
+  /** Titles that mark a categorical column, even if it has many values. */
   private static final String KIND =
       "(.* )?(type|kind|category|country|state|region|job|occupation|diagnosis|brand|colou?r)";
 

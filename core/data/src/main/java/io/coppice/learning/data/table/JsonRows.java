@@ -30,7 +30,7 @@ record JsonRows(Path file, List<String> keys) implements Lines {
 
   private static final ObjectMapper MAPPER = new ObjectMapper();
 
-  /** As in text files. */
+  /** The same limit as for the columns of a CSV file. */
   private static final int MAX_KEYS = 16_384;
 
   /**

@@ -27,7 +27,7 @@ import java.util.stream.IntStream;
  */
 public final class MappingAdvice {
 
-  /** More unknown words are no other spelling, but another column. */
+  /** More unknown categories suggest a different column, not different spellings. */
   private static final int MAX_WORDS = 20;
 
   /** Two classes are told apart by their frequency if one is this much more frequent. */
@@ -260,7 +260,7 @@ public final class MappingAdvice {
         .collect(Collectors.joining(", ", "{", "}"));
   }
 
-  /** As YAML needs it. */
+  /** Quotes a text if YAML requires that. */
   static String quoted(String text) {
     return text.matches("[\\p{L}\\d_][\\p{L}\\d_. -]*")
         ? text

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  */
 /*
  *  A table on its way to a network: Datasets finds the files, TableReader fills a Table, TableSamples
- *  adds the classes, and Dataset.fit asks for TableInputs, the numbers that a run wants. TableReview
+ *  adds the classes, and Dataset.preprocess asks for TableInputs, the numbers that a run wants. TableReview
  *  suggests what a run should do with each column. Role tells names from features, and People
  *  keeps the rows of one name together.
  */

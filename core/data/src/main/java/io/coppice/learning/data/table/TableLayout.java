@@ -163,7 +163,7 @@ record TableLayout(
     private final Lines source;
     private final Path file;
 
-    /** The first ones. */
+    /** The first lines of the file. */
     private final List<Line> lines;
 
     /** Number of columns. */

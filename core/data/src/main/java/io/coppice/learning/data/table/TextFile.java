@@ -34,7 +34,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
   /** The first letter with an accent there. */
   private static final int FIRST_LETTER = 0xc0;
 
-  /** As in "größe". */
+  /** The longest usual sequence of non-ASCII letters in a word, as in "größe". */
   private static final int MAX_SUCCESSIVE = 2;
 
   private static final int BUFFER = 1 << 16;

@@ -157,9 +157,9 @@ class PeoplesImagesTest {
         .containsExactly("cat", "dog");
     Dataset test = Datasets.open(directory, Split.TEST);
     Shape input = new Shape(3, 8, 8);
-    assertThat(test.fitToPredict(DataSpec.numbered(2), input).name(0)).isEqualTo("7");
+    assertThat(test.preprocessToPredict(DataSpec.numbered(2), input).name(0)).isEqualTo("7");
     Dataset table = Datasets.open(directory.resolve("test.csv"), Split.TEST);
-    assertThatThrownBy(() -> table.fitToPredict(DataSpec.numbered(2), input))
+    assertThatThrownBy(() -> table.preprocessToPredict(DataSpec.numbered(2), input))
         .hasMessage(
             "The run takes images, and these data are a table; name the folder with the"
                 + " images.");

@@ -108,7 +108,7 @@ class MappingTest {
 
     Dataset mapped = read(export, options);
     assertThat(inputs(mapped.preprocessPrivately(run, input()))).isEqualTo(expected);
-    assertThat(inputs(mapped.fitByRecord(run, input()))).isEqualTo(expected);
+    assertThat(inputs(mapped.preprocessByRecord(run, input()))).isEqualTo(expected);
     assertThat(new ExpectedSchema(mapped).differences(run, true)).isEmpty();
     assertThat(ValueGroup.of(mapped, run, true))
         .isEqualTo(ValueGroup.of(read(text -> text, ""), run, true));
@@ -135,7 +135,9 @@ class MappingTest {
     String hidden = "ignore: [crp]\n";
     Dataset data =
         read(text -> text, hidden + advised("missing|columns", failure(text -> text, hidden)));
-    assertThat(inputs(data.fitByRecord(run, input()))).isEqualTo(empty).isNotEqualTo(expected);
+    assertThat(inputs(data.preprocessByRecord(run, input())))
+        .isEqualTo(empty)
+        .isNotEqualTo(expected);
     assertThat(new ExpectedSchema(data).shown()).containsEntry("missing", List.of("crp"));
   }
 
@@ -243,11 +245,13 @@ class MappingTest {
     Optional<Path> trainedOn = Optional.of(directory.resolve("a.csv"));
     Throwable lacking =
         catchThrowable(
-            () -> Datasets.openToPredict(today, 1, trainedOn).fitToPredict(run, input()));
+            () -> Datasets.openToPredict(today, 1, trainedOn).preprocessToPredict(run, input()));
     Files.writeString(today.resolveSibling("data.yaml"), advised("columns", lacking.getMessage()));
 
     float[] inputs = new float[run.inputs()];
-    Datasets.openToPredict(today, 1, trainedOn).fitToPredict(run, input()).copySample(0, inputs, 0);
+    Datasets.openToPredict(today, 1, trainedOn)
+        .preprocessToPredict(run, input())
+        .copySample(0, inputs, 0);
     Row mapped = new RowReader(run).read(Map.of("age", "", "sex", "f", "crp", 100.5));
     assertThat(inputs).isEqualTo(new RowEncoder(run).inputs(List.of(mapped)));
   }

@@ -71,7 +71,7 @@ final class NormalisedSteps implements ServerStep {
     mask.zeroPruned(momentum);
   }
 
-  /** As long as Adam's, with the second moment in its first place. */
+  /** The checkpoint has the same length as Adam's, but the second moment comes first. */
   @Override
   public float[] checkpoint(float[] parameters, Mask mask) {
     if (isFresh) {

@@ -236,7 +236,8 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   @Override
-  public Optional<NoveltyDetector> knownPhotos(RunDefinition run, TrainedModel model, long[] sum) {
+  public Optional<NoveltyDetector> noveltyDetector(
+      RunDefinition run, TrainedModel model, long[] sum) {
     if (model.round() != run.lastRound()) {
       return Optional.empty();
     }

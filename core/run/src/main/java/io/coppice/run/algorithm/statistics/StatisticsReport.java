@@ -91,7 +91,7 @@ public record StatisticsReport(TableStatistics statistics) {
         .toList();
   }
 
-  /** With aligned columns. */
+  /** The report as a table for a terminal. */
   public String text() {
     TextTable table = new TextTable(2, HEAD.toArray(String[]::new));
     for (List<String> line : lines()) {

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Samples that belong together stay together, and their names stay out of definitions. */
-class PeopleTest {
+class SampleGroupsTest {
 
   @TempDir private Path directory;
 
@@ -103,7 +103,8 @@ class PeopleTest {
       Stream<Dataset> agents =
           Arrays.stream(Partitioners.parse(how).split(parts.train(), 3, 1))
               .map(parts.train()::subset);
-      assertThat(Stream.concat(agents, Stream.of(parts.test())).flatMap(PeopleTest::wholeParts))
+      assertThat(
+              Stream.concat(agents, Stream.of(parts.test())).flatMap(SampleGroupsTest::wholeParts))
           .doesNotHaveDuplicates();
     }
   }
@@ -239,7 +240,9 @@ class PeopleTest {
                   "patient,x,label",
                   200 + more,
                   i -> (i < more ? "Q" : "P" + (i - more) % 20) + "," + (i - more) + ".5,a"));
-      assertThat(data.fitByRecord(data.spec(), new io.coppice.learning.nn.Shape(1, 1, 4)).records())
+      assertThat(
+              data.preprocessByRecord(data.spec(), new io.coppice.learning.nn.Shape(1, 1, 4))
+                  .records())
           .hasDimensions(20, 2);
       windows.add(
           IntStream.range(0, data.size()).mapToObj(i -> data.content(i, List.of("x"))).toList());
