@@ -15,7 +15,7 @@
   </properties>
 
   <dependencies>
-    <!-- For predictions alone, coppice-learning is enough. -->
+    <!-- For predictions alone, coppice-inference is enough. -->
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-partner</artifactId>
