@@ -187,13 +187,22 @@ final class RunCoordinator {
         }
       }
       case FINISHING -> {
-        if (progress.getDigestsMissing() == 0) {
+        if (progress.getDigestsMissing() == 0 && !awaitsLastValidation()) {
           append(state.finishing(Instant.ofEpochMilli(at), aggregatesDigest()), at);
         }
       }
       case DEFINED, FINISHED -> {}
     }
     continueWithQuorum(at);
+  }
+
+  /**
+   * The last mask of a steered run helps to choose its result, so readers need it before the end.
+   */
+  private boolean awaitsLastValidation() {
+    return run.isSteered()
+        && mask != null
+        && mask.getVersion() < run.maskVersionIn(state.round() + 1);
   }
 
   /** Starts the run, or drops the round, once a quorum has waited long enough for the others. */

@@ -131,6 +131,7 @@ public final class Continuation {
     Assessment.Level level = Assessment.of(view).level();
     boolean isInVain =
         level == Assessment.Level.USELESS
+            || level == Assessment.Level.DOUBTFUL
             || (level == Assessment.Level.WORSE
                 && view.bestRound().filter(best -> best.round() < 0).isPresent());
     Optional<String> before = view.run().continuesFrom().map(EarlierRound::getRun);

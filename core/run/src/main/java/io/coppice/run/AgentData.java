@@ -47,7 +47,7 @@ public record AgentData(
   }
 
   /** The rule of 50 also holds for validation. */
-  private static final int MIN_VALIDATED = 50;
+  public static final int MIN_VALIDATED = 50;
 
   /** Data that do not change. */
   public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
@@ -78,7 +78,7 @@ public record AgentData(
    * @param checkPeople gets their number, in a private run without differential privacy
    */
   AgentData preprocess(RunDefinition run, IntConsumer checkPeople) {
-    Dataset fitted = run.fitToTrain(train);
+    Dataset fitted = run.preprocessToTrain(train);
     Split rows = split(run);
     if (!run.isPrivate()) {
       return with(

@@ -20,6 +20,7 @@ import io.coppice.run.log.KafkaEvidence;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.user.UserError;
+import io.coppice.run.validation.ValidationScore;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
@@ -53,6 +54,7 @@ final class NextRun {
   private final RoundProgress round;
   private final EarlierRound link;
   private final RunModel trained;
+  private final Optional<ValidationScore> validated;
 
   /**
    * @param id of the new run; if that exists, the same round is chosen again
@@ -101,6 +103,8 @@ final class NextRun {
             .or(view::newestClosedRound)
             .orElseThrow(
                 () -> UserError.failed("Run %s has no model: try --from last.", earlier.id()));
+    validated =
+        earlier.isSteered() ? view.validation().near(round.round()) : view.validation().newest();
     try (KafkaEvidence evidence = new KafkaEvidence(log)) {
       link = Lineage.round(evidence, earlier, round.round());
       trained = Lineage.model(evidence, earlier, link, RunVerifier.Options.DEFAULT_THREADS);
@@ -228,7 +232,13 @@ final class NextRun {
     float[] weights = explained(() -> ContinuedModel.parameters(earlier, trained, run));
     run.setModel(
         ContinuedModel.toLog(earlier, link, run.getArchitecture().getClasses(), _ -> weights));
-    return partitions -> InitialModel.toLog(RunDefinition.of(run, 0), weights, partitions);
+    RunDefinition next = RunDefinition.of(run, 0);
+    if (next.holdsOut()
+        && next.isSteered() == earlier.isSteered()
+        && next.layout().equals(earlier.layout())) {
+      validated.ifPresent(score -> run.setEarlierError(score.absoluteError()));
+    }
+    return partitions -> InitialModel.toLog(next, weights, partitions);
   }
 
   private <T> T explained(Supplier<T> step) {

@@ -83,7 +83,7 @@ public final class PartnerNode implements AutoCloseable {
   private static final int NEWS_LINES = 12;
   private static final Duration LOOK = Duration.ofMillis(500);
 
-  private final PeriodicTasks chores = new PeriodicTasks(this::complain);
+  private final PeriodicTasks tasks = new PeriodicTasks(this::complain);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final PartnerHome home;
   private final Consumer<PartnerEvent> listener;
@@ -370,10 +370,10 @@ public final class PartnerNode implements AutoCloseable {
   private void takePart() {
     RelayTransport.of(log.cluster()).onReconnection(this::mention);
     RelayTransport.of(log.cluster()).onProgress(this::detail);
-    chores.every(LOOK, new Watch());
-    chores.every(Duration.ofSeconds(2), new Asking());
-    chores.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
-    chores.every(Duration.ofHours(1), this::renewVoucher);
+    tasks.every(LOOK, new Watch());
+    tasks.every(Duration.ofSeconds(2), new Asking());
+    tasks.every(LOOK, () -> tellTerms(openRuns(), files.map(own -> own.data)));
+    tasks.every(Duration.ofHours(1), this::renewVoucher);
     files.ifPresent(OwnFiles::watch);
     detector = new RollbackDetector(consent, log, this::say, this::startOver);
   }
@@ -394,7 +394,7 @@ public final class PartnerNode implements AutoCloseable {
         RelayTransport.of(log.cluster()).tell(terms);
       }
     } catch (RelayException e) {
-      toldTerms = e.status() == 404 ? toldTerms : ""; // an older relay will never take them
+      toldTerms = ""; // so that the next look tries again
     } catch (RefusedException e) {
       // The budget's file is damaged. The agent says so when a run needs it.
     }
@@ -430,7 +430,7 @@ public final class PartnerNode implements AutoCloseable {
       throw UserError.failed(
           "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
     }
-    if (!files.get().baseline.isVerified(runId)) {
+    if (!store.isVerified(runId)) {
       throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
     }
     return file;
@@ -489,7 +489,7 @@ public final class PartnerNode implements AutoCloseable {
   /** Stops all work, and releases the directory. A later start resumes the unfinished runs. */
   @Override
   public void close() {
-    chores.close();
+    tasks.close();
     agent.close();
     keeper.close();
     Utils.closeQuietly(detector, "the rollback detector");
@@ -512,8 +512,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     void watch() {
-      chores.every(data.interval(), this::takeNewData);
-      chores.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
+      tasks.every(data.interval(), this::takeNewData);
+      tasks.every(Duration.ofSeconds(1), () -> baseline.computeNext(data));
     }
 
     private void takeNewData() {

@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.common.Shell;
 import io.coppice.consent.Budget;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Subject;
@@ -55,7 +56,7 @@ final class Questions {
   /** The subjects of all questions so far. A "no" counts until the next start. */
   private final Set<List<?>> asked = new HashSet<>();
 
-  /** They take long to compute, on purpose. */
+  /** A cache, because the words of a key are deliberately slow to compute. */
   private final Map<Partner, String> keyWords = new HashMap<>();
 
   Questions(PartnerHome home, EventLog log, Approver approver, Consumer<String> say) {
@@ -112,7 +113,10 @@ final class Questions {
         .orElseThrow(
             () ->
                 UserError.badInput(
-                    "This question needs an answer: run 'coppice join' in a terminal once."));
+                    "This question needs an answer: run %s once.",
+                    Shell.option(
+                        "'coppice join' in a terminal",
+                        "this script in a terminal or an open notebook")));
   }
 
   private Set<Partner> awaitPartners(int least) throws InterruptedException {

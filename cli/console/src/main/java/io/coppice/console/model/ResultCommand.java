@@ -8,7 +8,6 @@ import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Diagnostic;
-import io.coppice.common.Figures;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.ProgressLine;
@@ -105,12 +104,13 @@ public final class ResultCommand extends Subcommand {
       Optional<String> score = own.map(samples -> card.testOn(samples, false));
       Path page = card.write(file);
       out.printf(
-          "%s: the best %smodel, %s%s, density %s.%n",
+          "%s: the best %smodel, %s%s, %s.%n",
           file,
-          model.mask().density() < 1 ? "pruned " : "",
+          model.mask().density() < 1 && !run.isSteered() ? "pruned " : "",
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           verdict(best),
-          Figures.decimals(model.mask().density(), 4));
+          view.sizeAfter(model.round(), model.mask().density()));
+      view.validatedResult().ifPresent(out::println);
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);
       run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
@@ -143,7 +143,7 @@ public final class ResultCommand extends Subcommand {
     if (view.bestRound().filter(best -> view.isChosenByScore(best.round())).isPresent()) {
       out.println(RunView.CHOSEN_BY_SCORE);
     }
-    if (view.run().decisions().contains(0)) {
+    if (view.run().decisions().contains(0) && !view.run().isSteered()) {
       details()
           .println(
               "The network was pruned before it was trained. " + PruningSavings.ABOUT_ACCURACY);

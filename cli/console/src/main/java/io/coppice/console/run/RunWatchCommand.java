@@ -50,6 +50,7 @@ final class RunWatchCommand extends Subcommand {
           view.bestRound()
               .flatMap(RoundProgress::verdict)
               .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
+          view.validatedResult().ifPresent(out::println);
           out.printf(
               "%nTo verify the run, and get its model:%n  %s result %s%s%n",
               Shell.coppice(), run.id(), options);

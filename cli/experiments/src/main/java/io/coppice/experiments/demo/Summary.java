@@ -81,7 +81,7 @@ record Summary(
     ObjectNode document = JSON.createObjectNode().put("run", view.run().id());
     document.set("settings", RunJson.settings(view.run()).put("data", data));
     ArrayNode rounds = document.putArray("rounds");
-    view.rounds().forEach(round -> rounds.add(RunJson.of(round)));
+    view.rounds().forEach(round -> rounds.add(RunJson.of(view, round)));
     document.set("cost", JSON.valueToTree(view.cost()));
     ObjectNode end = RunJson.of(view, Optional.empty());
     document.set("final", end.setAll(JSON.<ObjectNode>valueToTree(this)));
@@ -110,7 +110,11 @@ record Summary(
         found ->
             out.printf(
                 "That is the best model, from round %d. %s%n",
-                found.round(), RunView.CHOSEN_BY_SCORE));
+                found.round(),
+                view.isChosenByValidation()
+                    ? "The partners' validation chose it."
+                    : RunView.CHOSEN_BY_SCORE));
+    view.validatedResult().ifPresent(out::println);
     verdict
         .flatMap(MetricsSummary::recall)
         .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
@@ -143,6 +147,13 @@ record Summary(
   }
 
   private static void print(RunView view, MaskSize mask, PrintWriter out, PrintWriter details) {
+    Optional<Integer> width = view.validation().width(view.resultRound());
+    if (width.isPresent()) {
+      out.printf(
+          "The network has %d neurons per layer, and %s parameters.%n",
+          width.get(), count(mask.activeParameters()));
+      return;
+    }
     out.printf(
         "Density %s, %s of %s parameters active.%n",
         decimals(mask.density(), 4), count(mask.activeParameters()), count(mask.layout().size()));

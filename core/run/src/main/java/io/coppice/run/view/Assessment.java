@@ -8,15 +8,19 @@ import io.coppice.learning.data.ImageFit;
 import io.coppice.learning.data.Notation;
 import io.coppice.learning.data.image.Images;
 import io.coppice.run.RunDefinition;
+import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.ValidationCurve;
+import io.coppice.run.validation.ValidationScore;
 import io.coppice.schemas.PruningPolicy;
 import java.io.PrintWriter;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
 /**
- * What a finished run's model is worth, by its public evaluations. Verification cannot tell: it
- * proves that the sums are right, also those of wrong updates.
+ * What a finished run's model is worth, by its tests and the partners' validation. Verification
+ * cannot tell: it proves that the sums are right, also those of wrong updates.
  *
  * @param text sentences for people; empty if there is nothing to say
  */
@@ -39,6 +43,8 @@ public record Assessment(Level level, String text) {
     OVERPRUNED,
     /** The last model is bad. The best one may still be of use. */
     WORSE,
+    /** Validation speaks against the result, so it replaces no partner's current model. */
+    DOUBTFUL,
     /** Even the best model is no better than guessing. */
     USELESS
   }
@@ -65,6 +71,88 @@ public record Assessment(Level level, String text) {
         || !run.run().algorithm().trainsNetwork()) {
       return new Assessment(Level.FINE, "");
     }
+    Assessment tested = ofTests(run);
+    Optional<Assessment> validated = ofValidation(run, tested.level != Level.UNTESTED);
+    if (validated.isEmpty()) {
+      return tested;
+    }
+    if (run.newestVerdict().isEmpty()) {
+      return validated.get();
+    }
+    return new Assessment(
+        Collections.max(List.of(tested.level, validated.get().level)),
+        (tested.text + " " + validated.get().text).strip());
+  }
+
+  /** Empty if the partners have not validated the result. */
+  private static Optional<Assessment> ofValidation(RunView run, boolean isTested) {
+    ValidationCurve curve = run.validation();
+    if (curve.has(Steering.Validity.IMPOSSIBLE)) {
+      return Optional.of(
+          new Assessment(
+              Level.DOUBTFUL,
+              "Some validation sums are impossible, so a partner or a keeper sends wrong numbers."
+                  + ADVICE));
+    }
+    int round = run.bestTrainedRound().map(RoundProgress::round).orElse(run.lastClosedRound());
+    return (run.run().isSteered() ? curve.near(round) : curve.newest())
+        .map(
+            score ->
+                regression(run, score)
+                    .orElseGet(
+                        () ->
+                            isTested
+                                ? new Assessment(Level.FINE, "")
+                                : againstGuessing(curve, score)));
+  }
+
+  /**
+   * A partner with wrong labels also validates on them, so the run's own curve may even fall. Only
+   * the error of the earlier run shows that.
+   */
+  private static Optional<Assessment> regression(RunView run, ValidationScore score) {
+    Optional<Double> earlier =
+        Optional.ofNullable(run.run().definition().getEarlierError())
+            .map(error -> error / score.guessError());
+    Optional<Double> start =
+        run.run()
+            .continuesFrom()
+            .flatMap(_ -> run.validation().after(-1))
+            .map(ValidationScore::error);
+    return earlier
+        .filter(score::isClearlyAbove)
+        .or(() -> start.filter(score::isClearlyAbove))
+        .map(
+            before ->
+                new Assessment(
+                    Level.DOUBTFUL,
+                    "The partners' validation error rose from %s to %s since the earlier run, so they keep their current models. A partner's labels or units may have changed. If the data are right, continue with '--from %s'."
+                        .formatted(
+                            Figures.decimals(before, 3),
+                            Figures.decimals(score.error(), 3),
+                            run.run().id())));
+  }
+
+  private static Assessment againstGuessing(ValidationCurve curve, ValidationScore best) {
+    if (best.error() >= 1) {
+      return new Assessment(
+          best.isClearlyAbove(1) ? Level.USELESS : Level.DOUBTFUL,
+          "The model is no better than guessing on the partners' held-out rows: "
+              + curve.text(best)
+              + ", where guessing has 1."
+              + ADVICE);
+    }
+    ValidationScore last = curve.newest().orElseThrow();
+    return last.isClearlyAbove(best.error())
+        ? new Assessment(
+            Level.WORSE,
+            "The run diverged or overfitted: %s. Its best model is from round %d.%s"
+                .formatted(
+                    change("validation error", best.error(), last.error()), best.round(), ADVICE))
+        : new Assessment(Level.FINE, "");
+  }
+
+  private static Assessment ofTests(RunView run) {
     MetricsSummary best = run.bestRound().flatMap(RoundProgress::verdict).orElse(null);
     if (best == null) {
       return new Assessment(Level.UNTESTED, "The model was not tested, so it may be useless.");
@@ -96,6 +184,19 @@ public record Assessment(Level level, String text) {
   }
 
   private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
+    if (run.run().isSteered()) {
+      return run.bestLargerVerdict()
+          .filter(
+              wider ->
+                  wider.evaluated().getDensity() > best.evaluated().getDensity()
+                      && best.scoresClearlyBelow(wider))
+          .map(
+              wider ->
+                  "The test data favour the wider network of round "
+                      + wider.round()
+                      + fall(wider, best)
+                      + remedy(run.run()));
+    }
     RoundProgress round = run.bestSmallRound().orElseThrow();
     MetricsSummary small = round.verdict().orElseThrow();
     Optional<MetricsSummary> larger = run.bestLargerVerdict();

@@ -64,7 +64,10 @@ public record PruningSavings(List<Row> rows, String note) {
    */
   public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
     List<Row> rows = new ArrayList<>();
-    if (!summed(view).isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
+    // A steered network may also grow, so it has no unpruned size to compare with.
+    if (!view.run().isSteered()
+        && !summed(view).isEmpty()
+        && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));
       model.ifPresent(pruned -> rows.addAll(size(pruned)));
     }
@@ -164,7 +167,7 @@ public record PruningSavings(List<Row> rows, String note) {
     }
   }
 
-  /** Those with active weights, in one prediction. */
+  /** The multiplications with active weights in one prediction. */
   private static long multiplications(TrainedModel model) {
     long sum = 0;
     for (LayerStack.Placed placed : model.architecture().stack().parameterised()) {

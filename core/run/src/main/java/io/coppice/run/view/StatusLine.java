@@ -5,6 +5,7 @@ import static io.coppice.common.Figures.count;
 import static io.coppice.common.Figures.decimals;
 
 import io.coppice.common.Figures;
+import io.coppice.run.validation.ValidationCurve;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -40,11 +41,34 @@ public record StatusLine(String label, String text) {
     run.spent().ifPresent(spent -> lines.add(new StatusLine("privacy", spent)));
     run.mask()
         .filter(_ -> run.run().algorithm().trainsNetwork())
-        .ifPresent(mask -> lines.add(new StatusLine("mask", text(mask))));
+        .ifPresent(mask -> lines.add(size(run, mask)));
+    ValidationCurve curve = run.validation();
+    curve.changes().forEach(change -> lines.add(new StatusLine("decided", change)));
+    curve
+        .newest()
+        .ifPresent(
+            score ->
+                lines.add(
+                    new StatusLine(
+                        "validated",
+                        "after round %d: %s (guessing: 1)"
+                            .formatted(score.round(), curve.text(score)))));
     run.newestVerdict().ifPresent(verdict -> add(verdict, lines));
     run.newestClosedRound()
         .ifPresent(last -> lines.add(new StatusLine("per round", text(run, last))));
     return lines;
+  }
+
+  private static StatusLine size(RunView run, MaskSize mask) {
+    return run.validation()
+        .width(mask.effectiveRound())
+        .map(
+            width ->
+                new StatusLine(
+                    "width",
+                    "%d neurons per layer, %s parameters"
+                        .formatted(width, count(mask.activeParameters()))))
+        .orElseGet(() -> new StatusLine("mask", text(mask)));
   }
 
   private static String text(MaskSize mask) {

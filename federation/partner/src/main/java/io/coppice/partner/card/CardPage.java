@@ -128,13 +128,16 @@ final class CardPage {
     fact("Seal of the run", card.path("seal").asText());
     fact("SHA-256 of the file", card.path("sha256").asText());
     fact("Verification", card.path("verification").asText());
+    fact("On the partners' held-out rows (guessing has 1)", card.path("validation").asText());
     fact("Remarks", card.path("assessment").asText());
     return html + "</dl>\n";
   }
 
   private void size(JsonNode card) {
     double density = card.path("density").asDouble(Double.NaN);
-    if (!Double.isNaN(density)) {
+    if (card.has("width")) {
+      fact("Width", card.get("width").asInt() + " neurons per layer");
+    } else if (!Double.isNaN(density)) {
       fact(
           "Density",
           density == 1

@@ -40,7 +40,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -120,11 +119,19 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     run.algorithm().remarks(run, model).forEach(card::warn);
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
+    view.validation().width(model.round()).ifPresent(width -> json.put("width", width));
+    view.validation()
+        .near(model.round())
+        .ifPresent(score -> json.put("validation", view.validation().text(score)));
+    if (assessment.level() == Assessment.Level.DOUBTFUL) {
+      json.put("failedValidation", true);
+    }
     if (assessment.level() == Assessment.Level.USELESS
+        || assessment.level() == Assessment.Level.DOUBTFUL
         || assessment.level() == Assessment.Level.OVERPRUNED
         || (assessment.isWarning() && !isBest)) {
       card.warn(assessment.diagnostic().orElseThrow());
-    } else if (verdict.isEmpty()) {
+    } else if (verdict.isEmpty() && !json.has("validation")) {
       card.warn(
           Diagnostic.warning(
               "untested-model", "This model was not evaluated on test data during its run."));
@@ -171,7 +178,11 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
       Path real = file.toRealPath(); // a link may change between the two files
       if (JSON.readTree(Path.of(real + ".card.json").toFile()) instanceof ObjectNode json
           && json.path("sha256").asText().equals(digest(real))) {
-        return new ModelCard(OnnxFile.read(real), json, Optional.empty());
+        ModelCard card = new ModelCard(OnnxFile.read(real), json, Optional.empty());
+        return json.has("answer")
+            ? card
+            : card.unverified(
+                "Its card is from an earlier version, whose answers may have differed.");
       }
       return of(OnnxFile.read(file))
           .warn(
@@ -214,8 +225,12 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
   }
 
   public ModelCard warn(Diagnostic warning) {
+    ArrayNode codes = json.withArrayProperty("warningCodes");
+    while (codes.size() < json.path("warnings").size()) { // older cards have only texts
+      codes.add("other");
+    }
+    codes.add(warning.code());
     json.withArray("warnings").add(warning.text());
-    json.withArray("warningCodes").add(warning.code());
     return this;
   }
 
@@ -266,10 +281,10 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
    */
   public ModelCard knowing(RunDefinition run, long[] sum, Dataset photos, boolean isUnseen) {
     LayerStack stack = model.architecture().stack();
-    Dataset inputs = photos.fitToPredict(model.data(), stack.input());
+    Dataset inputs = photos.preprocessToPredict(model.data(), stack.input());
     return with(
         run.algorithm()
-            .knownPhotos(run, model, sum)
+            .noveltyDetector(run, model, sum)
             .map(
                 found ->
                     found.limitedBy(
@@ -372,7 +387,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
                 .mapToObj(
                     i ->
                         Diagnostic.warning(
-                            json.path("warningCodes").path(i).asText("model-card"),
+                            json.path("warningCodes").path(i).asText("other"),
                             json.get("warnings").get(i).asText())),
             rareClasses().stream())
         .toList();
@@ -383,16 +398,7 @@ public record ModelCard(TrainedModel model, ObjectNode json, Optional<NoveltyDet
     if (json.has("thresholds")) {
       return List.of();
     }
-    if (json.has("answer") || model.offsets().isEmpty()) {
-      return Results.seldomAnswered(test().isMissingNode() ? json.path("own") : test());
-    }
-    int rarest = model.offsets().indexOf(Collections.max(model.offsets()));
-    return List.of(
-        Diagnostic.warning(
-            "old-card",
-            "The model's card is from an earlier version, whose answers favoured rare classes. Now the most probable class is the answer. To find as many as before, add this to 'coppice predict': %s",
-            Results.option(
-                model.data().classes().get(rarest), Results.threshold(model, List.of(), rarest))));
+    return Results.seldomAnswered(test().isMissingNode() ? json.path("own") : test());
   }
 
   /** What to tell somebody who uses the model at this time. */

@@ -4,7 +4,6 @@ import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
 import io.coppice.consent.PartnerHome;
-import io.coppice.learning.data.DataFormatException;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
@@ -12,6 +11,7 @@ import io.coppice.run.log.UnreadableLogException;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.user.UserError;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
@@ -51,7 +51,6 @@ final class FinishedRuns {
   private final Consumer<Diagnostic> say;
   private final Provenance provenance;
   private final ModelStore store;
-  private boolean hasCheckedOldModels;
 
   FinishedRuns(PartnerHome home, EventLog log, Consumer<Diagnostic> say) {
     this.home = home;
@@ -77,12 +76,7 @@ final class FinishedRuns {
    */
   boolean takeNew(Taker taker) throws InterruptedException {
     List<RunDefinition> all = log.runs();
-    if (!hasCheckedOldModels) {
-      for (String name : store.best()) {
-        checkOldModel(name, all);
-      }
-      hasCheckedOldModels = true;
-    }
+
     List<String> done = home.lines(FILE);
     List<RunView> ended =
         RunView.of(log, all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList())
@@ -95,7 +89,7 @@ final class FinishedRuns {
             .filter(
                 view ->
                     !view.isArchived()
-                        && view.bestRound().isPresent()
+                        && view.bestRound().flatMap(RoundProgress::verdict).isPresent()
                         && Assessment.of(view).level() == Assessment.Level.FINE)
             .flatMap(view -> view.run().lineage(all).stream().skip(2))
             .collect(Collectors.toSet());
@@ -117,39 +111,6 @@ final class FinishedRuns {
       }
     }
     return waiting.isEmpty();
-  }
-
-  /**
-   * Earlier versions checked no origins. Programs may depend on the model, so its owner decides.
-   */
-  synchronized void checkOldModel(String name, List<RunDefinition> all)
-      throws InterruptedException {
-    try {
-      ModelCard card = ModelCard.read(store.file(name));
-      if (card.json().has("definition") || !card.json().has("seal")) {
-        return;
-      }
-      Optional<RunDefinition> run =
-          all.stream()
-              .filter(one -> one.id().equals(card.model().run()))
-              .filter(one -> log.state(one).seal().equals(card.json().get("seal").asText()))
-              .findAny();
-      Optional<String> doubt =
-          run.isPresent() ? provenance.doubt(run.get()) : Optional.of("The log lacks its run.");
-      card.json().put("definition", run.map(RunDefinition::digest).orElse(null));
-      doubt.map(card::unverified).orElse(card).writeBeside(store.file(name));
-      store.updateSharedCopy().map(Diagnostic::info).ifPresent(say);
-      doubt.ifPresent(
-          why ->
-              say.accept(
-                  Diagnostic.warning(
-                      "unverified-origin",
-                      "Your model %s is NOT verified: %s Choose one that you trust with 'coppice model use'.",
-                      name,
-                      why)));
-    } catch (IOException | DataFormatException e) {
-      say.accept(Diagnostic.info("Model %s cannot be checked: %s", name, UserError.sentence(e)));
-    }
   }
 
   private static boolean mayGrow(RunView view, Duration wait) {
@@ -204,7 +165,9 @@ final class FinishedRuns {
     int last = view.lastClosedRound();
     int best = view.resultRound();
     boolean isLastDispensable =
-        last > 0 && run.algorithm().predictsAfter(run, last - 1) && !run.newMaskAfter(last);
+        last > 0
+            && run.algorithm().predictsAfter(run, last - 1)
+            && (run.isSteered() || !run.newMaskAfter(last));
     return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
   }
 

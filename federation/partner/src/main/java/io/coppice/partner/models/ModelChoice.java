@@ -176,6 +176,9 @@ record ModelChoice(
     if (!after.classes().containsAll(before.classes())) {
       return Optional.of("lacks some of the current model's classes");
     }
+    if (offered.json().path("failedValidation").asBoolean()) {
+      return Optional.of("has failed the partners' validation");
+    }
     // Offsets shift all probabilities, which a score may not show. Runs with noise have none.
     if (after.classes().equals(before.classes())
         && !offered.model().offsets().equals(old.model().offsets())

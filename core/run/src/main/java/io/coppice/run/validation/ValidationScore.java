@@ -1,0 +1,39 @@
+package io.coppice.run.validation;
+
+import io.coppice.run.AgentData;
+
+/**
+ * How a model does on the rows that the partners hold out.
+ *
+ * @param round the model's; -1 for the initial one
+ * @param error 0 is perfect, and 1 is guessing
+ * @param standardError of the noise; without noise, a cautious estimate for the fewest people that
+ *     a sum may have
+ * @param guessError the unit of both; it depends on the held-out labels
+ */
+public record ValidationScore(int round, double error, double standardError, double guessError) {
+
+  /** Smaller differences are of no interest, however certain they are. */
+  private static final double TOLERANCE = 0.03;
+
+  static ValidationScore of(int round, ValidationSums sums) {
+    // Most people have almost no error, and a few a large one. So the variance is about twice the
+    // mean.
+    double people = (double) AgentData.MIN_VALIDATED * sums.agents();
+    return new ValidationScore(
+        round,
+        sums.relativeError(),
+        Math.sqrt(2 * sums.relativeError() / people),
+        sums.guessError());
+  }
+
+  /** The error in a unit that is the same in all runs of a series. */
+  public double absoluteError() {
+    return error * guessError;
+  }
+
+  /** Whether chance can hardly explain that this error is above another one. */
+  public boolean isClearlyAbove(double other) {
+    return error - other > TOLERANCE + 2.5 * standardError;
+  }
+}
