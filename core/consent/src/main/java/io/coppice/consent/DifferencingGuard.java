@@ -45,6 +45,12 @@ public final class DifferencingGuard {
   private static final String ALL = "samples.txt";
   private static final String MAPPED = "samples-mapped.txt";
 
+  /** The two sides of a validation split, and the held-out rows that runs could use. */
+  private static final String TRAINING = "training.txt";
+
+  private static final String HELD_OUT = "held-out.txt";
+  private static final String VALIDATED = "validated.txt";
+
   private final PartnerHome home;
   private final String file;
 
@@ -112,8 +118,8 @@ public final class DifferencingGuard {
       Map<Long, Integer> copies = new HashMap<>();
       Optional<IntToLongFunction> rows =
           TableSamples.of(data)
-              .filter(_ -> file.equals(ALL) || file.equals(MAPPED))
-              .map(table -> table.hashes(columns, file.equals(MAPPED)));
+              .filter(_ -> List.of(ALL, MAPPED, TRAINING, HELD_OUT, VALIDATED).contains(file))
+              .map(table -> table.hashes(columns, List.of(MAPPED, VALIDATED).contains(file)));
       for (int i = 0; i < data.size(); i++) {
         long content =
             rows.isPresent() ? rows.get().applyAsLong(data.position(i)) : data.content(i, columns);
@@ -150,6 +156,24 @@ public final class DifferencingGuard {
                     "class-" + hash(own.className(0)) + ".txt",
                     List::of))
         .toList();
+  }
+
+  /**
+   * The history of the rows that train while others are held out. Like the next two, it ignores a
+   * run's columns.
+   */
+  static DifferencingGuard ofTraining(PartnerHome home, Dataset data) {
+    return new DifferencingGuard(home, data, MIN, TRAINING, () -> titles(data));
+  }
+
+  /** The history of the held-out rows. Of 50 new people, only about five are among them. */
+  static DifferencingGuard ofHeldOut(PartnerHome home, Dataset data) {
+    return new DifferencingGuard(home, data, MIN, HELD_OUT, () -> titles(data));
+  }
+
+  /** The history of the held-out rows that had a class of their run. */
+  static DifferencingGuard ofValidated(PartnerHome home, Dataset data) {
+    return new DifferencingGuard(home, data, MIN, VALIDATED, () -> titles(data));
   }
 
   /** The samples that several histories allow. What one leaves out is a change for the others. */

@@ -25,6 +25,7 @@ import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -275,13 +276,52 @@ public final class LocalDataSource implements PartnerData {
     }
     boolean hasNoise = run.hasDifferentialPrivacy();
     AgentData data = hasNoise ? newest : fitting(run);
+    Optional<AgentData.Split> split =
+        Optional.of(data.train()).filter(_ -> run.holdsOut()).map(table -> split(run, table));
     return new AgentData(
         data.train(),
         data.holdOut(),
         data.initialPruning(),
         fitted ->
-            hasNoise ? describe(run, data.train(), fitted) : choose(run, data.train(), fitted),
-        Optional.empty());
+            hasNoise
+                ? describe(run, data.train(), fitted)
+                : choose(run, data.train(), fitted, split),
+        split);
+  }
+
+  private AgentData.Split split(RunDefinition run, Dataset data) {
+    BitSet heldOut = SplitStore.ruleFor(run, home, data).heldOut(data);
+    Dataset usable = usable(data);
+    return new AgentData.Split(
+        heldOut,
+        fitted ->
+            chooseValidation(
+                run, data, usable.where(i -> heldOut.get(usable.position(i))), fitted));
+  }
+
+  /** Validation sums are public on their own, so the rule of 50 holds for their rows, too. */
+  private synchronized Dataset chooseValidation(
+      RunDefinition run, Dataset data, Dataset heldOut, Dataset fitted) {
+    DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data);
+    DifferencingGuard ofRuns = DifferencingGuard.ofValidated(home, data);
+    Dataset cohort = all.choose(heldOut);
+    Dataset chosen = ofRuns.choose(all.within(fitted, cohort));
+    if (AgentData.mayValidate(chosen)) {
+      all.remember(cohort);
+      ofRuns.remember(chosen);
+      tell(
+          run,
+          Diagnostic.info(
+              "%,d of your samples are held out to validate the model, and never train it.",
+              fitted.size()));
+    } else {
+      tell(
+          run,
+          Diagnostic.info(
+              "You have too few people to set %d aside for validation, so the run keeps a fixed schedule.",
+              MIN));
+    }
+    return chosen;
   }
 
   /** The run may have another label than the one that was checked when the data were read. */
@@ -322,16 +362,22 @@ public final class LocalDataSource implements PartnerData {
     }
   }
 
-  private synchronized Dataset choose(RunDefinition run, Dataset data, Dataset fitted) {
+  private synchronized Dataset choose(
+      RunDefinition run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
     // First without the run. Otherwise the operator's classes could make any change look large.
     DifferencingGuard all = new DifferencingGuard(home, data);
     Dataset cohort = all.choose(usable(data));
     List<DifferencingGuard> ofRun = guards(run, data);
-    Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, cohort));
+    Optional<DifferencingGuard> ofTraining =
+        split.map(_ -> DifferencingGuard.ofTraining(home, data));
+    Dataset training =
+        ofTraining.map(guard -> guard.choose(split.get().training(cohort))).orElse(cohort);
+    Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, training));
     boolean counts = run.countsRawValues();
     tellWaiting("Run " + run.id(), chosen, counts ? usable(data) : fitted, say);
     if (counts ? mayCount(run, chosen) : mayTrain(run, data, chosen)) {
       all.remember(cohort); // otherwise the agent stays away
+      ofTraining.ifPresent(guard -> guard.remember(training));
       ofRun.forEach(guard -> guard.remember(chosen));
     }
     return chosen;

@@ -18,7 +18,7 @@ import java.util.function.UnaryOperator;
  *     they are too few
  * @param initialPruning samples for initial pruning; if empty, they are drawn from {@code train}
  * @param privately chooses those of the fitted training samples that a private run may use
- * @param split empty for data that never change, which need no memory of their split
+ * @param split empty in a trial, whose split needs neither a secret nor a memory
  */
 public record AgentData(
     Dataset train,
@@ -111,11 +111,8 @@ public record AgentData(
     }
     return split.orElseGet(
         () -> {
-          ValidationSplit rule = ValidationSplit.of(run.definition().getSeed(), train);
-          ValidationSplit fitted =
-              run.hasDifferentialPrivacy()
-                  ? rule
-                  : rule.fittedTo(train.hasClasses() ? train.labelled() : train);
+          ValidationSplit rule = ValidationSplit.of(0, train);
+          ValidationSplit fitted = run.hasDifferentialPrivacy() ? rule : rule.fittedTo(train);
           return new Split(fitted.heldOut(train), UnaryOperator.identity());
         });
   }

@@ -6,6 +6,7 @@ import io.coppice.learning.aggregation.IntegerSum;
 import io.coppice.learning.model.Mask;
 import io.coppice.planner.LocalPartners;
 import io.coppice.run.AgentData;
+import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.LogTensors;
@@ -22,6 +23,8 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.privacy.FixedPoint;
 import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.validation.Steering;
+import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contribution;
@@ -48,14 +51,17 @@ final class SimulatedRun {
   private static final ByteBuffer NO_DIGEST = ByteBuffer.allocate(0);
 
   /**
-   * @param model after the last round
+   * @param model that validation has chosen, or else the last one
+   * @param rounds that were closed
    * @param uploadBytes of one agent's values in all rounds, without signatures and keys
    */
-  record Result(RunDefinition run, RunModel model, long uploadBytes) {}
+  record Result(RunDefinition run, RunModel model, int rounds, long uploadBytes) {}
 
   private final RunDefinition run;
   private final RandomGenerator random;
   private final ModelFold fold;
+  private final ValidationCurve validation;
+  private final List<RunModel> models = new ArrayList<>();
   private FoldedRound folded;
   private long uploadBytes;
 
@@ -71,6 +77,7 @@ final class SimulatedRun {
         "Only private runs of built-in networks are simulated, with a policy that needs no uploads.");
     this.run = run;
     this.random = random;
+    this.validation = new ValidationCurve(run);
     this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
   }
 
@@ -85,7 +92,11 @@ final class SimulatedRun {
             run.algorithm().client(run, id, run.algorithm().prepare(run, share, _ -> {}), device));
       }
       trainWith(agents);
-      return new Result(run, fold.model(), uploadBytes);
+      return new Result(
+          run,
+          validation.bestRound(models.size() - 1).map(models::get).orElse(fold.model()),
+          models.size(),
+          uploadBytes);
     } finally {
       agents.forEach(ClientWork::close);
     }
@@ -97,13 +108,26 @@ final class SimulatedRun {
     float[] initial = run.initialParameters();
     fold.onMask(mask(0, policy.initialMask(run, initial)).build());
     fold.restore(0, 0, initial);
-    for (int round = 0; round <= run.lastRound(); round++) {
-      List<Values> updates = new ArrayList<>();
+    validation.take(fold.newestMask());
+    for (int round = 0;
+        round <= run.lastRound() && !Steering.ends(run, fold.newestMask());
+        round++) {
+      List<ClientUpdate> updates = new ArrayList<>();
       for (ClientWork agent : agents) {
         // Only the work of open runs asks its turn for anything.
-        updates.add(agent.compute(fold.model(), null).orElseThrow().values());
+        updates.add(agent.compute(fold.model(), null).orElseThrow());
       }
-      aggregate(round, updates);
+      RoundClosed closed = closed(round);
+      fold.onClosed(closed);
+      aggregate(closed, ShardKind.DELTA, updates.stream().map(ClientUpdate::values).toList());
+      if (run.uploadsIn(round)) {
+        aggregate(
+            closed,
+            ShardKind.IMPORTANCE,
+            updates.stream()
+                .<Values>map(one -> new Values.Mean(one.upload().orElseThrow()))
+                .toList());
+      }
       if (run.newMaskAfter(round)) {
         PruningDecision decision = decider.decide(folded.outcome(run, run.cost()));
         fold.onMask(
@@ -111,32 +135,31 @@ final class SimulatedRun {
                 .setDecision(decision.changesSince(fold.mask()))
                 .setFigures(decision.toLog())
                 .build());
+        validation.take(fold.newestMask());
       }
+      models.add(fold.model());
     }
   }
 
-  private void aggregate(int round, List<Values> updates) {
-    RoundClosed closed = closed(round);
-    fold.onClosed(closed);
+  private void aggregate(RoundClosed closed, ShardKind kind, List<Values> updates) {
+    int round = closed.getRound();
     int values = updates.getFirst().size();
     int shards = run.shards().count(values);
     for (int shard = 0; shard < shards; shard++) {
       int count = run.shards().length(values, shard);
-      IntegerSum sum = sum(round, updates, run.shards().from(shard), count);
+      IntegerSum sum = sum(round, kind, updates, run.shards().from(shard), count);
       ShardSum total =
-          run.hasExactSums()
-              ? new ShardSum.Exact(sum)
-              : new ShardSum.OfNumbers(ShardKind.DELTA, sum);
+          run.hasExactSums() ? new ShardSum.Exact(sum) : new ShardSum.OfNumbers(kind, sum);
       uploadBytes += (long) count * sum.bytesPerValue();
       fold.onAggregate(
           AggregateShard.newBuilder()
               .setRunId(run.id())
               .setRound(round)
               .setMaskVersion(closed.getMaskVersion())
-              .setKind(ShardKind.DELTA)
+              .setKind(kind)
               .setShard(shard)
               .setShards(shards)
-              .setEncoding(closed.getEncoding())
+              .setEncoding(run.aggregateEncoding(kind))
               .setValueCount(count)
               .setValues(total.result(closed))
               .setTotalWeight(updates.size())
@@ -152,8 +175,8 @@ final class SimulatedRun {
   /**
    * What remains of a shard when the pads have cancelled: rounded updates, and each keeper's noise.
    */
-  private IntegerSum sum(int round, List<Values> updates, int from, int count) {
-    FixedPoint numbers = FixedPoint.of(run, round, ShardKind.DELTA);
+  private IntegerSum sum(int round, ShardKind kind, List<Values> updates, int from, int count) {
+    FixedPoint numbers = FixedPoint.of(run, round, kind);
     IntegerSum sum = new IntegerSum(count, numbers.bytesPerValue());
     for (Values update : updates) {
       sum.add(
@@ -177,7 +200,7 @@ final class SimulatedRun {
     return RoundClosed.newBuilder()
         .setRound(round)
         .setMaskVersion(fold.maskVersion())
-        .setImportance(false)
+        .setImportance(run.uploadsIn(round))
         .setReason(CloseReason.ALL_REPORTED)
         .setContributors(
             run.definition().getTrustedKeys().stream()
@@ -186,7 +209,7 @@ final class SimulatedRun {
         .setUnblindings(
             run.keepers().stream().map(keeper -> new Unblinding(keeper, NO_DIGEST)).toList())
         .setDeltaShards(run.shape(round, fold.model().published()).deltaShards())
-        .setImportanceShards(0)
+        .setImportanceShards(run.shape(round, fold.newestMask()).importanceShards())
         .setEncoding(run.aggregateEncoding(ShardKind.DELTA))
         .setUnit(FixedPoint.of(run, round, ShardKind.DELTA).unit())
         .setClosedAt(Instant.EPOCH)

@@ -212,7 +212,7 @@ public final class Comparison {
     List<ObjectNode> rounds =
         Stream.concat(
                 view.round(RunDefinition.INITIAL_PRUNING_ROUND).stream(), view.rounds().stream())
-            .map(RunJson::of)
+            .map(round -> RunJson.of(view, round))
             .toList();
     List<String> columns = new ArrayList<>();
     rounds.getLast().fieldNames().forEachRemaining(columns::add); // it is evaluated

@@ -4,6 +4,7 @@ import io.coppice.common.Figures;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.validation.Steering.Validity;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RoundValidated;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

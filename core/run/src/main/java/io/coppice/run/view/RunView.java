@@ -30,6 +30,7 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunFinished;

@@ -67,12 +67,13 @@ public record ValidationSplit(
    * The rule for a run without noise. The first table that is large enough fixes share and period.
    * It looks at all rows, so differential privacy must not use it.
    *
-   * @param table the labelled rows, as they were read
+   * @param read the table as it was read
    */
-  public ValidationSplit fittedTo(Dataset table) {
+  public ValidationSplit fittedTo(Dataset read) {
+    Dataset table = read.hasClasses() ? read.labelled() : read;
     if (table.people() < MIN_PEOPLE) {
       Set<Long> all = new TreeSet<>(trained);
-      IntStream.range(0, table.size()).mapToLong(hashes(table)).forEach(all::add);
+      IntStream.range(0, read.size()).mapToLong(hashes(read)).forEach(all::add);
       return new ValidationSplit(key, columns, share, period, all);
     }
     if (share > 0) {
@@ -115,7 +116,9 @@ public record ValidationSplit(
   /** False if rows crowd at the end of the period, or if classes came one after another. */
   private boolean leavesMostOfEachClass(Dataset table) {
     BitSet heldOut = heldOut(table);
-    return Stream.of(table.groupedBy(i -> table.target().isPresent() ? 0 : table.label(i)))
+    return Stream.of(
+            table.groupedBy(
+                i -> table.target().isPresent() || !table.hasClasses() ? 0 : table.label(i)))
         .filter(rows -> rows.length >= RareValueSuppression.MIN_COUNTED)
         .allMatch(
             rows ->
