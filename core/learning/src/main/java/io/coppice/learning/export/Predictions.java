@@ -11,6 +11,7 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Predictor;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.IntToDoubleFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -30,6 +32,9 @@ public final class Predictions {
 
   /** Confidence and accuracy of a calibrated model differ by at most this. */
   private static final double CALIBRATED = 0.05;
+
+  /** Guessing is perfect on data of one class, which would leave no margin. */
+  private static final double MIN_BRIER_OF_GUESSING = 0.1;
 
   private final Dataset inputs;
   private final int[] predicted;
@@ -161,27 +166,43 @@ public final class Predictions {
   }
 
   /**
-   * By how many standard errors these answers are worse than another model's to the same data. This
-   * is McNemar's test, on the summed differences of each person. If a class is rare, all classes
-   * weigh the same.
+   * By how many standard errors these predictions are worse than another model's on the same data.
+   * The worst of three paired tests counts: of the {@link #error}, of the probabilities (Brier
+   * score), and, if a class is rare, of the balanced error.
    *
-   * @param other may know fewer classes
+   * @param other may lack the last classes
    * @param margin an excess error that does not count: in accuracy, or in standard deviations of
    *     the target
+   * @param skillMargin the same for the Brier score, as a share of what guessing the class
+   *     frequencies scores
    */
-  public double worseThan(Predictions other, double margin) {
-    boolean balances = inputs.target().isEmpty() && classMetrics().rare().isPresent();
-    List<Integer> sizes = balances ? classMetrics().samples() : List.of();
+  public double worseThan(Predictions other, double margin, double skillMargin) {
     double allowed = margin * inputs.target().map(Target::deviation).orElse(1.0);
+    double worst = standardErrors(i -> error(i) - other.error(i) - allowed);
+    if (inputs.target().isPresent()) {
+      return worst;
+    }
+    ClassMetrics metrics = classMetrics();
+    List<Integer> sizes = metrics.samples();
+    if (metrics.rare().isPresent()) {
+      IntToDoubleFunction balanced =
+          i ->
+              (balancedError(i, sizes) - other.balancedError(i, sizes) - margin)
+                  / sizes.get(inputs.label(i));
+      worst = Math.max(worst, standardErrors(balanced));
+    }
+    double guessing =
+        1 - IntStream.range(0, sizes.size()).mapToDouble(c -> Math.pow(metrics.share(c), 2)).sum();
+    double allowedBrier = skillMargin * Math.max(guessing, MIN_BRIER_OF_GUESSING);
+    return Math.max(worst, standardErrors(i -> brier(i) - other.brier(i) - allowedBrier));
+  }
+
+  /** McNemar's statistic, on the summed differences of each person. */
+  private double standardErrors(IntToDoubleFunction difference) {
     long[] sources = inputs.sources();
     Map<Long, Double> excess = new HashMap<>();
     for (int i : labelled()) {
-      excess.merge(
-          sources[i],
-          balances
-              ? (miss(i) - other.miss(i) - allowed) / sizes.get(inputs.label(i))
-              : error(i) - other.error(i) - allowed,
-          Double::sum);
+      excess.merge(sources[i], difference.applyAsDouble(i), Double::sum);
     }
     double squares = excess.values().stream().mapToDouble(x -> x * x).sum();
     return squares == 0
@@ -189,8 +210,32 @@ public final class Predictions {
         : excess.values().stream().mapToDouble(x -> x).sum() / Math.sqrt(squares);
   }
 
-  private int miss(int sample) {
-    return inputs.isKnown(sample) && favoured[sample] == inputs.label(sample) ? 0 : 1;
+  /** The error of the answer that would be best if all classes were equally frequent. */
+  private int balancedError(int sample, List<Integer> sizes) {
+    int answer =
+        IntStream.range(0, Math.min(sizes.size(), values[sample].length))
+            .filter(c -> sizes.get(c) > 0)
+            .boxed()
+            .max(Comparator.comparingDouble(c -> values[sample][c] / sizes.get(c)))
+            .orElse(-1);
+    return inputs.isKnown(sample) && answer == inputs.label(sample) ? 0 : 1;
+  }
+
+  /** The squared distance of the probabilities from the truth; NaN counts as a sure mistake. */
+  private double brier(int sample) {
+    double right = inputs.isKnown(sample) ? values[sample][inputs.label(sample)] : 0;
+    double score = 1 - 2 * right + Arrays.stream(values[sample]).map(p -> p * p).sum();
+    return Double.isNaN(score) ? 2 : score;
+  }
+
+  /** The {@link #score(int[])}, and for classes the mean Brier score, of which lower is better. */
+  public String scores(int[] samples) {
+    return inputs.target().isPresent()
+        ? score(samples)
+        : format(
+            "Brier score %.4f at %s",
+            Arrays.stream(samples).mapToDouble(this::brier).average().orElse(Double.NaN),
+            score(samples));
   }
 
   /** The classification metrics, without AUC. Needs at least one labelled sample. */

@@ -7,16 +7,20 @@ import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.Target;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.user.UserError;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -34,8 +38,10 @@ record ModelChoice(
    */
   private static final double MARGIN_ON_TRAINING_DATA = 0.05;
 
-  /** Earlier models that count, too. Otherwise many small losses could add up. */
-  private static final int MAX_EARLIER = 12;
+  /** A paired test finds even a harmless change of the probabilities, so they need a margin. */
+  private static final double SKILL_MARGIN = 0.1;
+
+  private static final int RECENT_MODELS = 12;
 
   /**
    * Stores the common model at once, and the adapted one when it is ready.
@@ -170,21 +176,37 @@ record ModelChoice(
     DataSpec before = old.model().data();
     DataSpec after = offered.model().data();
     if (!before.label().equals(after.label())
-        || before.target().isPresent() != after.target().isPresent()) {
+        || !before.target().map(Target::unit).equals(after.target().map(Target::unit))) {
       return Optional.of("predicts a different target");
     }
-    if (!after.classes().containsAll(before.classes())) {
-      return Optional.of("lacks some of the current model's classes");
+    if (Collections.indexOfSubList(after.classes(), before.classes()) != 0) {
+      return Optional.of("lacks or reorders some of the current model's classes");
     }
-    // Offsets shift all probabilities, which a score may not show. Runs with noise have none.
-    if (after.classes().equals(before.classes())
-        && !offered.model().offsets().equals(old.model().offsets())
-        && !offered.json().path("differentialPrivacy").asBoolean()) {
+    // The link to the earlier run covers these, too, unless the owner's trust has bridged a gap.
+    if (!after.columns().equals(before.columns())
+        || !after.means().equals(before.means())
+        || !after.deviations().equals(before.deviations())
+        || after.imageFit() != before.imageFit()
+        || offered.model().loss() != old.model().loss()) {
+      return Optional.of("has another preprocessing or loss function");
+    }
+    if (!keepsClassWeights(old.model(), offered.model())) {
       return Optional.of("has other class weights, which shift its probabilities");
     }
     return canCompare || offered.isTested() || !old.isTested()
         ? Optional.empty()
         : Optional.of("was not tested");
+  }
+
+  /** A new class changes all offsets, so then the shares are compared. It gets the smallest. */
+  private static boolean keepsClassWeights(TrainedModel old, TrainedModel offered) {
+    List<Double> shares = new ArrayList<>(old.data().shares());
+    int added = offered.data().outputs() - old.data().outputs();
+    if (added == 0 || shares.isEmpty() || old.offsets().isEmpty() || offered.offsets().isEmpty()) {
+      return offered.offsets().equals(old.offsets());
+    }
+    shares.addAll(Collections.nCopies(added, Collections.min(shares)));
+    return offered.data().shares().equals(shares);
   }
 
   /** A run compares itself only with its start, which may be older than the best model. */
@@ -207,23 +229,34 @@ record ModelChoice(
   private Optional<String> loss(ModelCard offered, String best) {
     Predictions answers = new Predictions(offered.model(), own);
     double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
-    for (String name :
-        Stream.concat(
-                Stream.of(best), store.before(best).limit(MAX_EARLIER).filter(this::isReadable))
-            .toList()) {
+    for (String name : rivals(best)) {
       // An adapted model knows the training data by heart, and would never lose on them.
       Predictions earlier =
           new Predictions(OnnxFile.read(isUnseen ? store.file(name) : store.common(name)), own);
-      if (name.equals(best) && answers.worseThan(earlier, 0) <= 0) {
+      if (name.equals(best) && answers.worseThan(earlier, 0, 0) <= 0) {
         break;
       }
-      if (!(answers.worseThan(earlier, margin)
+      if (!(answers.worseThan(earlier, margin, margin + SKILL_MARGIN)
           <= Predictions.CHANCE)) { // also if it is not a number
         return Optional.of(
             "is clearly worse on your data: %s, and %s has %s"
-                .formatted(answers.score(), name, earlier.score(answers.labelled())));
+                .formatted(
+                    answers.scores(answers.labelled()), name, earlier.scores(answers.labelled())));
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * The best model, the recent ones, and every twelfth since the first. The latter stay rivals
+   * forever, so that many small losses cannot add up.
+   */
+  private List<String> rivals(String best) {
+    List<String> all = Stream.concat(Stream.of(best), store.before(best)).toList();
+    return IntStream.range(0, all.size())
+        .filter(age -> age <= RECENT_MODELS || (all.size() - 1 - age) % RECENT_MODELS == 0)
+        .mapToObj(all::get)
+        .filter(this::isReadable)
+        .toList();
   }
 }

@@ -16,6 +16,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -174,6 +175,7 @@ public record ModelStore(PartnerHome home) {
             name,
             one -> one != null && Files.exists(file(one)),
             one -> origin(one).stream().skip(1).findFirst().orElse(null))
+        .takeWhile(new HashSet<String>()::add) // a deleted model's name may return
         .skip(1);
   }
 

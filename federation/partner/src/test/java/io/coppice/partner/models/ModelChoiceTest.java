@@ -23,9 +23,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.concurrent.CancellationException;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -102,7 +104,7 @@ class ModelChoiceTest {
     assertThat(offer(tested(model("s2", List.of("a", "b"), 0, -1, 0, 100)))).isEqualTo("s1");
     assertThat(offer(model("s3", 103))).isEqualTo("s3");
     assertThat(offer(model("s4", 106))).isEqualTo("s3");
-    assertThat(told.getLast()).contains("accuracy 0.9700, and s1 has accuracy 1.0000");
+    assertThat(told.getLast()).contains("accuracy 0.9700, and s1 has", "accuracy 1.0000. To");
   }
 
   @Test
@@ -309,5 +311,102 @@ class ModelChoiceTest {
     offer(model("s1", 100));
     Files.writeString(store().file("s1"), "damaged");
     assertThat(offer(model("s2", 120))).isEqualTo("s2");
+  }
+
+  /** The weights of a model under another definition, as after one tiny step with noise. */
+  private static ModelCard redefined(ModelCard card, Loss loss, DataSpec data, Double... offsets) {
+    TrainedModel old = card.model();
+    ModelCard changed =
+        ModelCard.of(
+            new TrainedModel(
+                old.run(),
+                0,
+                0,
+                old.architecture(),
+                loss,
+                data,
+                old.mask(),
+                old.parameters(),
+                "",
+                List.of(offsets)));
+    changed.json().put("differentialPrivacy", true);
+    return changed;
+  }
+
+  private static ModelCard withShares(ModelCard card, Double... shares) {
+    DataSpec data = card.model().data();
+    Double[] offsets = Stream.of(shares).map(share -> -Math.log(share) / 2).toArray(Double[]::new);
+    return redefined(
+        card, card.model().loss(), data.with(data.classes(), List.of(shares)), offsets);
+  }
+
+  @Test
+  void noiseDoesNotExcuseOtherClassShares() throws IOException {
+    labels = x -> x < 186 ? "a" : "b";
+    offer(withShares(model("s1", 186), 0.93, 0.07));
+    ModelCard bare = model("s3", 186);
+
+    assertThat(offer(withShares(model("s2", 186), 0.001, 0.999))).isEqualTo("s1");
+    assertThat(offer(redefined(bare, bare.model().loss(), bare.model().data())))
+        .as("without class weights")
+        .isEqualTo("s1");
+    assertThat(offer(withShares(model("s4", 186), 0.93, 0.07))).isEqualTo("s4");
+  }
+
+  @Test
+  void aNewClassDoesNotExcuseOtherClassShares() throws IOException {
+    offer(withShares(model("s1", 100), 0.8, 0.2));
+    Function<String, ModelCard> wider =
+        run -> model(run, List.of("a", "b", "c"), 0, 1, 0, 0, -99.5f, -20);
+
+    assertThat(offer(withShares(wider.apply("s2"), 0.2, 0.8, 0.2))).isEqualTo("s1");
+    assertThat(offer(withShares(wider.apply("s3"), 0.8, 0.2, 1.0))).isEqualTo("s1");
+    assertThat(offer(withShares(wider.apply("s4"), 0.8, 0.2, 0.2))).isEqualTo("s4");
+  }
+
+  /** None of these changes an answer on the partner's present data. */
+  @Test
+  void preprocessingLossAndTheOrderOfClassesStay() throws IOException {
+    TrainedModel first = model("s1", 100).model();
+    offer(ModelCard.of(first));
+    DataSpec filled =
+        first.data().withColumns(List.of(new Feature.Number("x", 0, 1, OptionalDouble.of(1e6))));
+
+    assertThat(offer(redefined(model("s2", 100), first.loss(), filled))).isEqualTo("s1");
+    assertThat(
+            offer(
+                redefined(
+                    model("s3", List.of("a", "b"), -1, 1, 99.5f, -99.5f),
+                    Loss.BCE_WITH_LOGITS,
+                    first.data())))
+        .isEqualTo("s1");
+    assertThat(offer(model("s4", List.of("b", "a"), 1, 0, -99.5f, 0))).isEqualTo("s1");
+  }
+
+  /** A run with other class weights trains the shift in, and the next one restores the weights. */
+  @Test
+  void findingARareClassDoesNotExcuseMostlyWrongAnswers() throws IOException {
+    labels = x -> x % 4 == 0 && x >= 160 ? "b" : "a";
+    offer(model("s1", 190));
+    assertThat(offer(model("s2", 60))).isEqualTo("s1");
+  }
+
+  /** Weight decay without learning does this. */
+  @Test
+  void rightAnswersDoNotExcuseUselessProbabilities() throws IOException {
+    hasTestData = false;
+    offer(model("s1", 100));
+    assertThat(offer(tested(model("s2", List.of("a", "b"), 0, 0.001f, 0, -0.0995f))))
+        .isEqualTo("s1");
+    assertThat(offer(model("s3", List.of("a", "b"), 0, 0.5f, 0, -49.75f))).isEqualTo("s3");
+  }
+
+  @Test
+  void idleRunsDoNotMakeThePartnerForgetAGoodModel() throws IOException {
+    offer(model("s0", 100));
+    for (int run = 1; run <= 14; run++) {
+      offer(model("s" + run, 103));
+    }
+    assertThat(offer(model("s15", 106))).isEqualTo("s14");
   }
 }
