@@ -38,6 +38,8 @@ public final class AgentProgram extends Program {
 
   private static final Logger LOG = LoggerFactory.getLogger(AgentProgram.class);
 
+  private static final String PROTECTIONS = "--partners, --keepers and --max-epsilon always";
+
   @Mixin private DeviceData data;
 
   @Option(names = "--id", paramLabel = "NAME", defaultValue = "agent-0")
@@ -62,7 +64,7 @@ public final class AgentProgram extends Program {
     required
   }
 
-  @Option(names = "--privacy", paramLabel = "any|required", defaultValue = "any")
+  @Option(names = "--privacy", paramLabel = "any|required")
   private Demand privacy;
 
   @Option(names = "--partners", paramLabel = "FILE")
@@ -108,7 +110,7 @@ public final class AgentProgram extends Program {
     Path spent =
         budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
     // No private run can name a key that ends with the process, so there is nothing to remember.
-    Optional<PartnerHome> home = signing.file().flatMap(file -> home(name, file, spent));
+    Optional<PartnerHome> home = signing.file().flatMap(file -> home(name, file, spent, terms));
     identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home, Optional.of(spent)));
     Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number));
     if (home.isPresent()) {
@@ -119,15 +121,21 @@ public final class AgentProgram extends Program {
     }
   }
 
-  private Terms terms() {
+  Terms terms() {
     Optional<String> definition = consent.read();
     Budget.Limit limit =
         UserError.reading(
             "--max-epsilon", () -> Budget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
-    boolean isCareful = privacy == Demand.required || (maxEpsilon != null && limit.isFinite());
+    boolean isImplied = partners != null || !keepers.isEmpty() || limit.always();
+    if (isImplied && privacy == Demand.any) {
+      throw UserError.badInput(
+          "%s cannot protect you in open runs: leave out --privacy any.", PROTECTIONS);
+    }
+    boolean isRequired = isImplied || privacy == Demand.required;
+    boolean isCareful = isRequired || (maxEpsilon != null && limit.isFinite());
     return new Terms(
-        peers(),
-        privacy == Demand.any,
+        isRequired ? peers() : new Terms.Anybody(),
+        !isRequired,
         Terms.Weights.VERIFIED,
         allowsAnySettings,
         definition,
@@ -137,7 +145,7 @@ public final class AgentProgram extends Program {
   }
 
   /** An agent that accepts open runs may lack a writable disk. */
-  private Optional<PartnerHome> home(String name, Path keyFile, Path spent) {
+  private Optional<PartnerHome> home(String name, Path keyFile, Path spent, Terms terms) {
     Path usual =
         slot.map(taken -> taken.directory().resolve("memory"))
             .orElse(spent.resolveSibling(name + ".memory"));
@@ -148,7 +156,7 @@ public final class AgentProgram extends Program {
     String problem =
         home.directory()
             + " cannot be written, so this agent cannot notice changed data or a rolled back log; choose another --directory.";
-    if (privacy == Demand.required || directory != null) {
+    if (!terms.allowsOpenRuns() || directory != null) {
       throw UserError.badInput("%s", problem);
     }
     LOG.warn(problem);
@@ -174,16 +182,21 @@ public final class AgentProgram extends Program {
   }
 
   private Terms.Peers peers() {
-    if (privacy == Demand.any) {
-      return new Terms.Anybody();
-    }
+
     if (runs.isEmpty() || partners == null) {
       throw UserError.badInput(
-          "--privacy required needs --run and --partners: otherwise the operator would choose the"
-              + " run and its partners.");
+          "%s needs --run and --partners: otherwise the operator would choose the run and its partners.",
+          privacy == null
+              ? PROTECTIONS + " imply --privacy required, which"
+              : "--privacy required");
     }
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
+    for (String keeper : keepers) {
+      if (!known.containsKey(keeper)) {
+        throw UserError.badInput("--keepers names %s, who is not in %s.", keeper, partners);
+      }
+    }
     return Terms.Listed.of(known, known.size(), keepers);
   }
 
