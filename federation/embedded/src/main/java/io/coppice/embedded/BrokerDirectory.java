@@ -8,12 +8,14 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
 import org.apache.kafka.metadata.storage.Formatter;
 import org.apache.kafka.server.common.MetadataVersion;
+import org.slf4j.LoggerFactory;
 
 /**
  * The directory of an embedded broker: locked while the broker runs, formatted once, and rejected
@@ -41,6 +43,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
     BrokerDirectory directory = new BrokerDirectory(absolute, lock(absolute));
     try {
       Failures.throwIf(directory.diskFault(), EmbeddedClusterException::new);
+      directory.closeToOthers();
       if (Files.exists(absolute.resolve(FORMATTED_FILE))) {
         directory.checkVersion();
       } else {
@@ -64,6 +67,16 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
                       path));
     } catch (IOException e) {
       throw unusable(path, e);
+    }
+  }
+
+  /** The log can reveal rows. A mounted volume may have another owner, so a failure only warns. */
+  private void closeToOthers() {
+    try {
+      Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwx------"));
+    } catch (IOException | UnsupportedOperationException e) {
+      LoggerFactory.getLogger(BrokerDirectory.class)
+          .warn("{} cannot be closed to other users, so they may be able to read the log.", path);
     }
   }
 

@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -223,5 +224,13 @@ class EmbeddedBrokerTest {
     return Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread.isAlive() && !thread.isDaemon())
         .collect(Collectors.toSet());
+  }
+
+  @Test
+  void closesItsDirectoryToOtherUsers() throws IOException {
+    Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rwxr-xr-x"));
+    BrokerDirectory.open(temp).close();
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(temp)))
+        .isEqualTo("rwx------");
   }
 }
