@@ -31,6 +31,8 @@ public sealed interface ConsentDecision {
     PARTNERS,
     KEEPERS,
     PREPROCESSING,
+    /** Weights, network and scaling of a run with noise. */
+    NETWORK,
     /** The run itself: see {@link RunConsent}. */
     RUN
   }

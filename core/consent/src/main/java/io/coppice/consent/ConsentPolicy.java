@@ -161,8 +161,12 @@ public final class ConsentPolicy {
     boolean areNew =
         RunConsent.Kind.of(run) == RunConsent.Kind.CONTINUED && hasNewPeople.getAsBoolean();
     LocalDate today = LocalDate.now(ZoneId.systemDefault());
+    RunFacts.Start start =
+        ConsentRules.checksTiming(run, before.terms())
+            ? RunFacts.Start.of(ancestry(log, run, before))
+            : start(log, run);
     ConsentDecision decision =
-        decide(run, new RunFacts.Data(start(log, run), schema, statistics, ended, areNew, today));
+        decide(run, new RunFacts.Data(start, schema, statistics, ended, areNew, today));
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       boolean isDerived = statistics.filter(one -> after.follows(run, one)).isPresent();
@@ -253,12 +257,12 @@ public final class ConsentPolicy {
     change(state -> state.with(state.preprocessing().withAnswer(run, agrees)));
   }
 
-  /** Stores the answer about a run without noise. A yes also covers its preprocessing. */
+  /** Stores the answer about a run. Without noise, a yes also covers its preprocessing. */
   public void rememberRun(RunDefinition run, boolean agrees) {
     change(
         state -> {
           ConsentState answered = state.with(state.runs().withAnswer(run, agrees));
-          return agrees && state.preprocessing().isKnown(run)
+          return agrees && !run.hasDifferentialPrivacy() && state.preprocessing().isKnown(run)
               ? answered.with(state.preprocessing().withAnswer(run, true))
               : answered;
         });
@@ -313,9 +317,40 @@ public final class ConsentPolicy {
           log.find(Optional.of(series.getLast()))
               .filter(one -> KnownNetwork.hasPublicStart(one.definition()))
               .isPresent();
-      starts.put(run.digest(), new RunFacts.Start(earlier, fault, isPublic ? List.of() : series));
+      starts.put(
+          run.digest(),
+          new RunFacts.Start(
+              earlier, fault, isPublic ? List.of() : series, RunFacts.Ancestry.UNVERIFIED));
     }
     return starts.get(run.digest());
+  }
+
+  /** Keepers check no weights of a run with noise, so the agent follows the links itself. */
+  private RunFacts.Ancestry ancestry(EventLog log, RunDefinition run, ConsentState state)
+      throws InterruptedException {
+    Budget budget = store.budget();
+    if (budget.hasSpent(run) || state.runs().allows(run)) {
+      return RunFacts.Ancestry.AGREED;
+    }
+    RunDefinition oldest = run;
+    for (String id : run.lineage(log.runs()).stream().skip(1).toList()) {
+      RunDefinition earlier =
+          log.find(Optional.of(id)).filter(RunDefinition::isPrivate).orElse(null);
+      if (earlier == null || !Lineage.holds(log, oldest, earlier)) {
+        return RunFacts.Ancestry.UNVERIFIED;
+      }
+      if (budget.hasSpent(earlier) || state.runs().allows(earlier)) {
+        return RunFacts.Ancestry.AGREED;
+      }
+      if (!earlier.partners().stream().allMatch(state::knows)
+          || state.sets().hasOnlyRetiredKeepers(earlier)) {
+        return RunFacts.Ancestry.UNVERIFIED;
+      }
+      oldest = earlier;
+    }
+    return KnownNetwork.hasPublicStart(oldest.definition())
+        ? RunFacts.Ancestry.PUBLIC
+        : RunFacts.Ancestry.UNVERIFIED;
   }
 
   private Set<String> endedRuns(EventLog log) {

@@ -61,6 +61,7 @@ public final class ConsentRules {
       case RunFacts.Data data ->
           check(data.start())
               .or(() -> isAsked() ? askedUse(data) : fixedUse(data))
+              .or(() -> timing(data))
               .or(() -> reserve(data));
       case RunFacts.Cohort(int people) ->
           enough(
@@ -251,7 +252,7 @@ public final class ConsentRules {
 
   private Optional<ConsentDecision> recipe(RunFacts.Start start) {
     if (!run.isPrivate() || run.hasDifferentialPrivacy()) {
-      return Optional.empty(); // noise protects the samples against any settings and weights
+      return Optional.empty(); // noise protects the sums; agents also check timing()
     }
     return (checksLink() ? link(start) : foreignWeights())
         .or(() -> DefinitionValidator.refusal(run.definition()).flatMap(this::decline))
@@ -358,6 +359,14 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> answeredRun() {
+    if (state.runs().awaitsNetwork(run, terms)) {
+      return ask(
+          state.runs().isDeclined(run)
+              ? declined(AbsenceReason.CONSENT)
+              : unanswered("agreed to its network"),
+          Subject.NETWORK,
+          Set.of());
+    }
     List<RunConsent.Concern> concerns = state.runs().concerns(run, terms);
     boolean isDeclined = state.runs().isDeclined(run);
     if (concerns.isEmpty() && (!isDeclined || run.hasDifferentialPrivacy())) {
@@ -367,10 +376,7 @@ public final class ConsentRules {
     if (isDeclined) {
       boolean isAboutNoise =
           run.hasDifferentialPrivacy() || concerns.contains(RunConsent.Concern.NO_NOISE);
-      why =
-          new Objection(
-              isAboutNoise ? AbsenceReason.BUDGET : AbsenceReason.CONSENT,
-              "You stay out of run %s: you have said no to it.".formatted(run.id()));
+      why = declined(isAboutNoise ? AbsenceReason.BUDGET : AbsenceReason.CONSENT);
     } else {
       why =
           unanswered(
@@ -462,6 +468,37 @@ public final class ConsentRules {
         run.id());
   }
 
+  /** Whether the decision depends on the run's {@link RunFacts.Ancestry}. */
+  static boolean checksTiming(RunDefinition run, Terms terms) {
+    return run.hasDifferentialPrivacy()
+        && terms.definition().isEmpty()
+        && !(terms.peers() instanceof Terms.Anybody)
+        && !(terms.weights() == Terms.Weights.ANY && terms.trustsRecipes());
+  }
+
+  /** Noise does not hide how long an update takes: see {@link TimingRisks}. */
+  private Optional<ConsentDecision> timing(RunFacts.Data data) {
+    if (!run.hasDifferentialPrivacy()) {
+      return Optional.empty();
+    }
+    RunConsent runs =
+        state
+            .runs()
+            .considerNetwork(
+                run, data, terms, checksTiming(run, terms) && !state.budget().hasSpent(run));
+    boolean waits = runs.awaitsNetwork(run, terms);
+    if (isAsked()) {
+      state = state.with(runs);
+      return waits ? answeredRun() : Optional.empty();
+    }
+    return refuseIf(
+        waits,
+        AbsenceReason.CONSENT,
+        "Run %s has unverified weights, or an unusual network or scaling, so its response time could show a person. Read 'coppice run show %1$s', and allow it with --definition %s.",
+        run.id(),
+        shortDigest());
+  }
+
   private Optional<ConsentDecision> reserve(RunFacts.Data data) {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
@@ -520,6 +557,11 @@ public final class ConsentRules {
 
   private boolean isAsked() {
     return terms.peers() instanceof Terms.Asked;
+  }
+
+  private Objection declined(AbsenceReason reason) {
+    return new Objection(
+        reason, "You stay out of run %s: you have said no to it.".formatted(run.id()));
   }
 
   private Objection unanswered(String what) {

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 
 /**
  * The owner's consent to single runs. Without noise, it covers a run's whole {@link Recipe}, and
- * one start from fresh weights. With noise, only a run beyond the budget needs an answer.
- * Immutable.
+ * one start from fresh weights. With noise, a run needs an answer for unverified weights or {@link
+ * TimingRisks}, and another one if it exceeds the budget. Immutable.
  *
  * @param entries by the digest of the definition, oldest first. The agent adds those that need an
  *     answer, so that a terminal can answer for a service without reading the data
@@ -25,6 +25,9 @@ import java.util.stream.Stream;
 public record RunConsent(Map<String, Entry> entries) {
 
   static final RunConsent EMPTY = new RunConsent(Map.of());
+
+  /** Follows the digest in the key of the answer about the network of a run with noise. */
+  private static final String NETWORK = "-network";
 
   /** So many runs on unchanged data within {@link #BURST_DAYS} need no question. */
   public static final int BURST_RUNS = 2;
@@ -75,7 +78,8 @@ public record RunConsent(Map<String, Entry> entries) {
    * @param day by the partner's own clock
    * @param preprocessing its file, which tells the models of a partner apart
    * @param concerns all that could matter; the owner's terms decide which do
-   * @param details the run's {@link Recipe#deviations}; with noise, the limit that it needs
+   * @param details the run's {@link Recipe#deviations}; with noise, its {@link TimingRisks} or the
+   *     limit that it needs
    */
   record Entry(
       Answer answer,
@@ -117,7 +121,10 @@ public record RunConsent(Map<String, Entry> entries) {
       return this;
     }
     RunConsent others = without(run);
-    List<Entry> allowed = others.entries.values().stream().filter(Entry::isAllowed).toList();
+    List<Entry> allowed =
+        others.entries.values().stream()
+            .filter(one -> one.isAllowed() && one.kind != Kind.NOISY)
+            .toList();
     List<String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
     // A yes to statistics is a yes to one training after them.
@@ -130,7 +137,8 @@ public record RunConsent(Map<String, Entry> entries) {
       concerns.removeAll(Set.of(Concern.NO_NOISE, Concern.FRESH_START));
     }
     Entry entry = question(run, facts.today(), concerns, deviations);
-    return others.with(run, entry.open(terms).isEmpty() ? entry.with(Answer.USUAL) : entry);
+    return others.with(
+        run.digest(), entry.open(terms).isEmpty() ? entry.with(Answer.USUAL) : entry);
   }
 
   private static Set<Concern> concerns(
@@ -168,13 +176,47 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
+   * Notes the question about the network of a run with noise, or drops one that no longer applies.
+   *
+   * @param isChecked false if only an earlier answer counts
+   */
+  RunConsent considerNetwork(
+      RunDefinition run, RunFacts.Data facts, Terms terms, boolean isChecked) {
+    if (network(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
+      return this;
+    }
+    RunFacts.Ancestry ancestry = facts.start().ancestry();
+    List<String> settings = TimingRisks.settings(run, ancestry == RunFacts.Ancestry.AGREED);
+    Set<Concern> concerns = EnumSet.noneOf(Concern.class);
+    if (!settings.isEmpty()) {
+      concerns.add(Concern.SETTINGS);
+    }
+    if (ancestry == RunFacts.Ancestry.UNVERIFIED
+        && run.algorithm().trainsNetwork()
+        && !KnownNetwork.hasPublicStart(run.definition())) {
+      concerns.add(Concern.WEIGHTS);
+    }
+    Entry entry = question(run, facts.today(), concerns, settings);
+    String key = run.digest() + NETWORK;
+    return isChecked && !entry.open(terms).isEmpty() ? with(key, entry) : without(key);
+  }
+
+  boolean awaitsNetwork(RunDefinition run, Terms terms) {
+    return network(run)
+        .filter(
+            entry ->
+                entry.answer == Answer.NO || (!entry.isAllowed() && !entry.open(terms).isEmpty()))
+        .isPresent();
+  }
+
+  /**
    * Notes that a run with noise needs a higher limit.
    *
    * @param limit an epsilon as text
    */
   RunConsent wanting(RunDefinition run, String limit, LocalDate today) {
     Entry entry = question(run, today, Set.of(Concern.BUDGET), List.of(limit));
-    return with(run, isDeclined(run) ? entry.with(Answer.NO) : entry);
+    return with(run.digest(), isDeclined(run) ? entry.with(Answer.NO) : entry);
   }
 
   private static Entry question(
@@ -191,7 +233,7 @@ public record RunConsent(Map<String, Entry> entries) {
         .orElse(List.of());
   }
 
-  /** The settings that differ from the defaults; with noise, the limit that the run needs. */
+  /** The unusual settings; for {@link Concern#BUDGET}, the limit that the run needs. */
   public List<String> details(RunDefinition run) {
     return entry(run).map(Entry::details).orElse(List.of());
   }
@@ -212,7 +254,9 @@ public record RunConsent(Map<String, Entry> entries) {
   RunConsent withAnswer(RunDefinition run, boolean agrees) {
     return entry(run)
         .filter(entry -> !entry.isAllowed()) // another terminal was faster
-        .map(entry -> with(run, entry.with(agrees ? Answer.YES : Answer.NO)))
+        .filter(
+            entry -> !agrees || !entry.concerns.contains(Concern.BUDGET)) // it takes a new limit
+        .map(entry -> with(key(run), entry.with(agrees ? Answer.YES : Answer.NO)))
         .orElse(this);
   }
 
@@ -224,19 +268,35 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   RunConsent without(RunDefinition run) {
+    return without(run.digest());
+  }
+
+  private RunConsent without(String key) {
     Map<String, Entry> changed = new LinkedHashMap<>(entries);
-    changed.remove(run.digest());
+    changed.remove(key);
     return new RunConsent(changed);
   }
 
-  private RunConsent with(RunDefinition run, Entry entry) {
-    Map<String, Entry> changed = new LinkedHashMap<>(without(run).entries);
-    changed.put(run.digest(), entry);
+  private RunConsent with(String key, Entry entry) {
+    Map<String, Entry> changed = new LinkedHashMap<>(without(key).entries);
+    changed.put(key, entry);
     return new RunConsent(changed);
   }
 
   private Optional<Entry> entry(RunDefinition run) {
-    return Optional.ofNullable(entries.get(run.digest()));
+    return Optional.ofNullable(entries.get(key(run)));
+  }
+
+  private Optional<Entry> network(RunDefinition run) {
+    return Optional.ofNullable(entries.get(run.digest() + NETWORK));
+  }
+
+  /** The question about the network comes before that about the budget. */
+  private String key(RunDefinition run) {
+    return network(run)
+        .filter(entry -> !entry.isAllowed() || !entries.containsKey(run.digest()))
+        .map(_ -> run.digest() + NETWORK)
+        .orElse(run.digest());
   }
 
   private Optional<Answer> answer(RunDefinition run) {

@@ -22,13 +22,31 @@ public sealed interface RunFacts {
    * @param earlier the run that this one continues; empty if there is none, or the log lacks it
    * @param linkFault why the initial weights are not known to follow from that run
    * @param operatorSeries ids of the earlier runs, if the operator chose the first one's weights
+   * @param ancestry of a run with noise, for which the other facts are not gathered
    */
   record Start(
-      Optional<RunDefinition> earlier, Optional<String> linkFault, List<String> operatorSeries)
+      Optional<RunDefinition> earlier,
+      Optional<String> linkFault,
+      List<String> operatorSeries,
+      Ancestry ancestry)
       implements RunFacts {
 
     /** Nothing is known about the initial weights. */
-    static final Start UNCHECKED = new Start(Optional.empty(), Optional.empty(), List.of());
+    static final Start UNCHECKED = of(Ancestry.UNVERIFIED);
+
+    static Start of(Ancestry ancestry) {
+      return new Start(Optional.empty(), Optional.empty(), List.of(), ancestry);
+    }
+  }
+
+  /** Where the verified links from a run to earlier ones end. */
+  enum Ancestry {
+    /** At weights that the operator may have crafted. */
+    UNVERIFIED,
+    /** At a seed, or a known pretrained network. */
+    PUBLIC,
+    /** At a run that the owner has agreed to. */
+    AGREED
   }
 
   /**

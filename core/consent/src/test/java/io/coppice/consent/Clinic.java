@@ -35,6 +35,7 @@ final class Clinic {
   final PartnerHome home;
   final List<String> said = new ArrayList<>();
   List<String> operatorSeries = List.of();
+  RunFacts.Ancestry ancestry = RunFacts.Ancestry.AGREED;
   LocalDate today = LocalDate.of(2030, 1, 1);
 
   private final Path table;
@@ -130,7 +131,11 @@ final class Clinic {
   ConsentDecision decide(RunDefinition run, String... ended) {
     LocalDataSource data = data();
     RunFacts.Start verified =
-        new RunFacts.Start(Optional.of(run), Optional.empty(), operatorSeries);
+        new RunFacts.Start(
+            Optional.of(run),
+            Optional.empty(),
+            operatorSeries,
+            run.continuesFrom().isPresent() ? ancestry : RunFacts.Ancestry.UNVERIFIED);
     ConsentDecision decision =
         consent()
             .decide(

@@ -184,4 +184,15 @@ class FixedAnswersTest {
     return RunDefinition.of(
         new RunDraft().statistics(new StatisticsQuery(spec)).complete().setRunId(id).build(), 0);
   }
+
+  @Test
+  void foreignWeightsNeedTheDigestWithNoiseToo() {
+    RunDefinition seeded = RunDefinition.of(Partners.withNoise(run, 8), 0);
+    run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    assertThat(refusal(run))
+        .startsWith("CONSENT")
+        .contains("--definition " + digest().substring(0, 16));
+    definition = Optional.of(digest());
+    assertThat(refusal(run)).isEmpty();
+  }
 }

@@ -198,7 +198,9 @@ class OtherPartnersTest {
     TrainingRun next = seeded.definition();
     next.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
     next.getModel().setFrom(new EarlierRound("earlier", 0, ByteBuffer.allocate(32)));
-    RunFacts verified = new RunFacts.Start(Optional.of(earlier), Optional.empty(), List.of());
+    RunFacts verified =
+        new RunFacts.Start(
+            Optional.of(earlier), Optional.empty(), List.of(), RunFacts.Ancestry.UNVERIFIED);
     owner.remember(PartnerSets.Word.YES, set("a b e"));
 
     owner.remember(PartnerSets.Word.GONE, set("c"));

@@ -18,6 +18,7 @@ import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,6 +28,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which runs an owner is asked about. */
 class RunConsentTest {
+
+  private static final String NOISE = "privacy.epsilon=1";
 
   private Clinic clinic;
 
@@ -192,5 +195,75 @@ class RunConsentTest {
     clinic.home.write("recipes.txt", "YES\tprobe\n");
     assertThatThrownBy(() -> clinic.decide(clinic.run("probe")))
         .hasMessageContaining("recipes.txt is damaged");
+  }
+
+  private RunDefinition noisy(String id, Consumer<TrainingRun> change) {
+    TrainingRun run = TrainingRun.newBuilder(clinic.run(id, NOISE).definition()).build();
+    change.accept(run);
+    return RunDefinition.of(run, 0);
+  }
+
+  /** Crafted weights can compute with subnormal floats, and so slowly, for one chosen person. */
+  @Test
+  void noiseDoesNotCoverTheOperatorsWeights() {
+    RunDefinition seeded = clinic.run("seeded", NOISE);
+    RunDefinition slow =
+        noisy(
+            "slow",
+            run ->
+                run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters())));
+    assertThat(question(slow)).containsExactly(WEIGHTS);
+    assertThat(clinic.home.lines(PartnerHome.BUDGET)).as("nothing is reserved").isEmpty();
+    clinic.consent().rememberRun(slow, false);
+    assertThat(clinic.decide(slow).objection().orElseThrow().reason())
+        .isEqualTo(AbsenceReason.CONSENT);
+    agree(slow);
+  }
+
+  @Test
+  void aYesToAnUnusualNetworkCoversNeitherTheBudgetNorARunWithoutNoise() {
+    clinic.home.rememberLimit("0.5");
+    RunDefinition wide = clinic.run("wide", NOISE, "model.network=mlp");
+    assertThat(question(wide)).containsExactly(SETTINGS);
+    clinic.consent().rememberRun(wide, true);
+    assertThat(question(wide)).containsExactly(BUDGET);
+    clinic.home.rememberLimit("8");
+    assertThat(question(wide)).isEmpty();
+    assertThat(question(clinic.run("bare", "model.network=mlp")))
+        .containsExactly(NO_NOISE, SETTINGS);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "mean: 37.5, deviation: 3e38",
+        "mean: 37.5, deviation: 1e-37",
+        "mean: 37.5, deviation: 1e-6",
+        "mean: 1e-40",
+        "fill: 1e-40",
+        "fill: 1e38",
+        "ramps: {knots: [37.5, 38], means: [1e-40], deviation: 1}",
+        "ramps: {knots: [37.5, 1e29], means: [0], deviation: 1}"
+      })
+  void noiseDoesNotCoverAScalingThatUnderflowsOrOverflows(String scaling) {
+    String columns = "data.columns=[{name: lab, kind: number, " + scaling + "}]";
+    assertThat(question(clinic.run("slow", NOISE, columns))).containsExactly(SETTINGS);
+  }
+
+  @Test
+  void noiseDoesNotCoverClassWeightsThatUnderflow() {
+    assertThat(question(noisy("slow", run -> run.getData().setShares(List.of(1e-80, 1.0)))))
+        .containsExactly(SETTINGS);
+  }
+
+  @Test
+  void withNoiseOnlyAVerifiedLinkToAnAgreedRunSparesTheQuestion() {
+    RunDefinition next = clinic.next("next", clinic.run("wide", NOISE, "model.network=mlp"));
+    clinic.ancestry = RunFacts.Ancestry.UNVERIFIED;
+    assertThat(question(next)).containsExactly(SETTINGS, WEIGHTS);
+    clinic.ancestry = RunFacts.Ancestry.PUBLIC;
+    assertThat(question(next)).containsExactly(SETTINGS);
+    clinic.ancestry = RunFacts.Ancestry.AGREED;
+    assertThat(question(next)).isEmpty();
   }
 }

@@ -67,6 +67,16 @@ public sealed interface Question {
       implements Question {}
 
   /**
+   * Does the owner train the network of this run with noise? A crafted one could be slow for one
+   * person, and noise does not hide the response time.
+   *
+   * @param hasUnverifiedWeights whether the operator may have chosen the initial weights
+   * @param settings the keys of those with unusual values, such as {@code model.network}
+   */
+  record Network(String run, boolean hasUnverifiedWeights, List<String> settings)
+      implements Question {}
+
+  /**
    * Does the owner raise its limit for epsilon, so that a run with noise fits into the budget?
    *
    * @param limit for all runs together; 0 if the owner has allowed none so far

@@ -10,6 +10,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.PartnerSets.Word;
 import io.coppice.consent.PreprocessingConsent;
+import io.coppice.consent.RunConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
 import io.coppice.run.RunDefinition;
@@ -171,6 +172,7 @@ final class Questions {
         case PARTNERS -> askPartners(ask.partners());
         case KEEPERS -> askKeepers(run, ask.partners());
         case PREPROCESSING -> askPreprocessing(run);
+        case NETWORK -> askNetwork(run, ask.state());
         case RUN -> askRun(run);
       }
     }
@@ -232,6 +234,15 @@ final class Questions {
         run.id(),
         consent.state().preprocessing().changes(run),
         home.file(PreprocessingConsent.file(run)));
+  }
+
+  private void askNetwork(RunDefinition run, ConsentState state) {
+    boolean isUnverified =
+        state.runs().concerns(run, state.terms()).contains(RunConsent.Concern.WEIGHTS);
+    askOnce(
+        List.of(Subject.NETWORK, run.digest()),
+        new Question.Network(run.id(), isUnverified, state.runs().details(run)),
+        yes -> consent.rememberRun(run, yes));
   }
 
   private void askRun(RunDefinition run) {

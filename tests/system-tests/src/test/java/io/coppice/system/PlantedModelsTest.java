@@ -24,14 +24,17 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.service.ClusterOptions;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.Tag;
@@ -44,11 +47,16 @@ class PlantedModelsTest extends CoalitionStory {
 
   private static final String HEAD = "age,pressure,label";
 
+  private static final String QUESTION = "Do you agree to train this network?";
+
   /** Like a good backdoor, it is too small for any test. */
   private static final float BACKDOOR = 1e-4f;
 
   /** The initial weights of handmade runs, by id. */
   private final Map<String, float[]> weights = new HashMap<>();
+
+  /** The runs whose weights do not follow from the run that they name. */
+  private final Set<String> forged = new HashSet<>();
 
   private EventLog log;
   private Machine north;
@@ -97,6 +105,7 @@ class PlantedModelsTest extends CoalitionStory {
     forgedSumsFailWithoutAKeeper();
     honestSeriesOutlivesItsArchive();
     noiseNeedsTheOwner();
+    otherClassSharesAreOnlyStored();
     plantedWeightsAreOnlyStored();
     ownerMayAcceptAnUnverifiedModel();
   }
@@ -168,6 +177,17 @@ class PlantedModelsTest extends CoalitionStory {
     assertCurrent("noisy", north, west);
     assertCurrent("third", south);
     assertThat(card(south, "noisy")).content().contains("You have not agreed to run noisy");
+  }
+
+  private void otherClassSharesAreOnlyStored() throws Exception {
+    TrainingRun shifted = continuation("shifted", "noisy", 0);
+    shifted.getTraining().setClassWeights(true);
+    shifted.getData().setShares(List.of(0.999, 0.001));
+    train(shifted);
+    assertCurrent("noisy", north, west);
+    assertThat(joins.get(north).output())
+        .contains("shifted has other class weights")
+        .doesNotContain(QUESTION);
   }
 
   private void plantedWeightsAreOnlyStored() throws Exception {
@@ -252,6 +272,9 @@ class PlantedModelsTest extends CoalitionStory {
         ContinuedModel.parameters(earlier, RunModels.newest(log, earlier).orElseThrow(), run);
     values[0] += added;
     weights.put(id, values);
+    if (added != 0) {
+      forged.add(id);
+    }
     run.setModel(ContinuedModel.toLog(earlier, lastRound(earlier), 2, _ -> values));
     return run;
   }
@@ -262,11 +285,17 @@ class PlantedModelsTest extends CoalitionStory {
     }
   }
 
-  private void train(TrainingRun run) throws InterruptedException {
+  private void train(TrainingRun run) throws IOException, InterruptedException {
     String id = run.getRunId();
     log.define(
         run,
         partitions -> InitialModel.toLog(RunDefinition.of(run, 0), weights.get(id), partitions));
+    if (forged.contains(id)) {
+      for (Machine.Command join : joins.values()) {
+        join.await(QUESTION);
+        join.answer("yes");
+      }
+    }
     awaitChoices(id);
   }
 

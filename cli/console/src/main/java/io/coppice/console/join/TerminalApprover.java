@@ -35,6 +35,7 @@ public final class TerminalApprover implements Approver {
           case Question.Participation first -> explain(first);
           case Question.Noise _ -> explainNoise();
           case Question.Recipe run -> explain(run);
+          case Question.Network network -> explain(network);
           case Question.Limit limit -> explain(limit);
           case Question.OperatorWeights _ -> explainWeights();
           case Question.NewPartners set -> explain(set);
@@ -91,6 +92,21 @@ public final class TerminalApprover implements Approver {
     };
   }
 
+  private String explain(Question.Network network) {
+    out.printf("%nRun %s has differential privacy, but needs your consent:%n", network.run());
+    if (network.hasUnverifiedWeights()) {
+      out.println(
+          "  * Its initial weights cannot be verified, so the operator may have crafted them.");
+    }
+    if (!network.settings().isEmpty()) {
+      out.printf(
+          "  * It has unusual values for %s. Ask the operator why.%n", names(network.settings()));
+    }
+    out.println(
+        "A crafted network can be slow for one chosen person, and noise does not hide your response time.");
+    return "Do you agree to train this network?";
+  }
+
   private String explain(Question.Limit limit) {
     String needed = Notation.plain(limit.needed(), 4);
     out.printf(
@@ -98,7 +114,7 @@ public final class TerminalApprover implements Approver {
         limit.run());
     out.println(
         limit.limit() == 0
-            ? "Within your limit, you will not be asked again, even if partners leave or the weights change."
+            ? "Within your limit, usual runs need no further consent, even if partners leave."
             : "Your limit is %s, and this run would exceed it."
                 .formatted(Notation.plain(limit.limit(), 4)));
     out.printf(
@@ -164,8 +180,8 @@ public final class TerminalApprover implements Approver {
       return "none, until you have agreed to a limit for epsilon.";
     }
     return Double.isInfinite(limit)
-        ? "all. You have set no limit, so many runs together guarantee nothing."
-        : ("all, up to a total epsilon of %s (--max-epsilon). An attacker's best guess%n"
+        ? "all usual ones. You have set no limit, so many runs together guarantee nothing."
+        : ("usual ones, up to a total epsilon of %s (--max-epsilon). An attacker's best guess%n"
                 + "    whether a record was in your data is then right at most %s of the time; chance is 50 %%.")
             .formatted(Notation.plain(limit, 4), rightGuesses(limit));
   }

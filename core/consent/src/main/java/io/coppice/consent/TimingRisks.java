@@ -1,0 +1,92 @@
+package io.coppice.consent;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.Feature;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RunDefinition;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
+
+/**
+ * Finds settings with which an agent's response time could show one person. Noise hides values, but
+ * not time: subnormal floats are slow, and a large network multiplies the delay. Only the
+ * definition counts, because the operator sees who objects.
+ */
+final class TimingRisks {
+
+  private static final Set<String> NETWORKS_FOR_ROWS = Set.of("logistic", "shallow", "tabular");
+  private static final Set<String> OTHER_NETWORKS = Set.of("mlp", "lenet5");
+
+  /** Far above the subnormal floats, and below the rounding error of a centred column's mean. */
+  private static final double MIN_INPUT = 1e-22;
+
+  /** A float32 cannot resolve one deviation at so many deviations from zero. */
+  private static final double MAX_INPUT = 1e7;
+
+  private static final double MAX_FACTOR = 1e15;
+
+  private TimingRisks() {}
+
+  /**
+   * The keys of a run's unusual settings; none for statistics.
+   *
+   * @param continuesAgreed whether it provably has the network and scaling of an agreed run
+   */
+  static List<String> settings(RunDefinition run, boolean continuesAgreed) {
+    List<String> keys = new ArrayList<>();
+    if (!run.isComputable()) {
+      return keys;
+    }
+    DataSpec spec = run.dataSpec();
+    if (!spec.shares().stream().allMatch(share -> share * MAX_FACTOR >= 1)) {
+      keys.add("data.shares");
+    }
+    if (continuesAgreed) {
+      return keys;
+    }
+    if (ImportedNetwork.isBuiltIn(run.definition()) && !hasUsualNetwork(run)) {
+      keys.add("model.network");
+    }
+    if (!spec.columns().stream().allMatch(TimingRisks::isUsual)) {
+      keys.add("data.columns");
+    }
+    if (!IntStream.range(0, spec.means().size())
+        .allMatch(c -> isUsual(spec.means().get(c), Math.abs(spec.deviations().get(c))))) {
+      keys.add("data.deviations");
+    }
+    if (!spec.target().stream().allMatch(target -> isUsual(target.mean(), target.deviation()))) {
+      keys.add("data.target");
+    }
+    return keys;
+  }
+
+  private static boolean hasUsualNetwork(RunDefinition run) {
+    var network = run.definition().getArchitecture();
+    boolean areRows = !run.dataSpec().columns().isEmpty() && network.getInputShape().getLast() == 1;
+    return NETWORKS_FOR_ROWS.contains(network.getNetwork())
+        || (!areRows && OTHER_NETWORKS.contains(network.getNetwork()));
+  }
+
+  private static boolean isUsual(Feature column) {
+    return !(column instanceof Feature.Number number)
+        || ((number.ramps().isPresent() || isUsual(number.mean(), number.deviation()))
+            && number.encoding().stream().allMatch(TimingRisks::isUsual));
+  }
+
+  private static boolean isUsual(Feature.Input input) {
+    return input.divisor() <= MAX_FACTOR
+        && DoubleStream.of(input.of(0), input.offset(), input.missing())
+            .allMatch(TimingRisks::isUsualInput);
+  }
+
+  private static boolean isUsual(double mean, double deviation) {
+    return Math.max(deviation, 1 / deviation) <= MAX_FACTOR && isUsualInput(mean / deviation);
+  }
+
+  private static boolean isUsualInput(double value) {
+    return value == 0 || (Math.abs(value) >= MIN_INPUT && Math.abs(value) <= MAX_INPUT);
+  }
+}
