@@ -57,7 +57,7 @@ class PackagesTest {
     noClasses()
         .that()
         .haveNameMatching(
-            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|RunConsent|Budget|CohortHistory)\\b.*")
+            ".*\\.consent\\.(ConsentRules|ConsentState|RunFacts|Terms|PartnerSets|PreprocessingConsent|Agreement|TimingRisks|RunConsent|Budget|CohortHistory)\\b.*")
         .should()
         .dependOnClassesThat()
         .haveNameMatching(

@@ -7,6 +7,7 @@ import io.coppice.common.Figures;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.learning.data.table.SchemaDifference;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.log.EventLog;
 import io.coppice.run.relay.NoiseTerms;
@@ -171,9 +172,8 @@ public final class ConsentPolicy {
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       boolean isDerived = statistics.filter(one -> after.follows(run, one)).isPresent();
       if (!isDerived && !run.countsRawValues()) { // with noise, these need no question
-        schema
-            .get()
-            .differences(run.dataSpec(), true)
+        schema.get().differences(run.dataSpec(), true).stream()
+            .map(SchemaDifference::sentence)
             .forEach(line -> say.accept(Diagnostic.info("Run " + run.id() + ": " + line)));
       }
     }

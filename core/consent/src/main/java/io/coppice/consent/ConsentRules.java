@@ -8,6 +8,7 @@ import io.coppice.consent.ConsentDecision.Refuse;
 import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.learning.data.table.SchemaDifference;
 import io.coppice.planner.Recipe;
 import io.coppice.run.RunDefinition;
 import io.coppice.run.privacy.GaussianAccountant;
@@ -22,6 +23,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Decides whether a partner takes part in a run. It reads no terminal, file, log or clock; {@link
@@ -431,7 +433,7 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> usualPreprocessing(ExpectedSchema schema) {
-    List<String> differences =
+    List<SchemaDifference> differences =
         run.countsRawValues() && !run.hasDifferentialPrivacy()
             ? schema.differencesOfStatistics(run.dataSpec())
             : schema.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
@@ -440,7 +442,7 @@ public final class ConsentRules {
         AbsenceReason.CONSENT,
         "Run %s preprocesses the data in an unusual way. %s Read 'coppice run show %1$s', and allow it with --definition %s.",
         run.id(),
-        String.join(" ", differences),
+        differences.stream().map(SchemaDifference::sentence).collect(Collectors.joining(" ")),
         run.digest());
   }
 

@@ -2,7 +2,14 @@ package io.coppice.consent;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.cfg.EnumFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.common.WholeFile;
+import io.coppice.learning.data.table.SchemaDifference;
 import io.coppice.run.RefusedException;
 import io.coppice.run.user.UserError;
 import io.coppice.schemas.AbsenceReason;
@@ -34,6 +41,14 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   static final String SETS = "sets.txt";
   private static final String RUNS = "recipes.txt";
 
+  private static final ObjectMapper JSON =
+      JsonMapper.builder()
+          .addModule(new Jdk8Module())
+          .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
+          .enable(EnumFeature.WRITE_ENUMS_TO_LOWERCASE)
+          .registerSubtypes(SchemaDifference.class.getPermittedSubclasses())
+          .build();
+
   /** The state without the budget, so that a damaged budget stops only the runs that need it. */
   ConsentState read() {
     return home.map(
@@ -61,19 +76,32 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   }
 
   static PreprocessingConsent preprocessing(PartnerHome home) {
-    Map<String, PreprocessingConsent.Entry> entries = new TreeMap<>();
+    Map<String, Agreement> entries = new TreeMap<>();
     String[] names =
         home.file(PreprocessingConsent.DIRECTORY)
             .toFile()
-            .list((_, name) -> name.matches("[0-9a-f]+(-[\\w-]+)?\\.txt"));
+            .list((_, name) -> name.matches("[0-9a-f]+(-[\\w-]+)?\\.(json|txt)"));
     for (String name : Objects.requireNonNullElse(names, new String[0])) {
-      String file = PreprocessingConsent.DIRECTORY + "/" + name;
-      List<String> lines = home.lines(file);
-      if (!lines.isEmpty()) {
-        entries.put(file, PreprocessingConsent.Entry.parse(lines));
-      }
+      entries.computeIfAbsent(name.substring(0, name.indexOf('.')), id -> agreement(home, id));
     }
     return new PreprocessingConsent(entries);
+  }
+
+  /**
+   * Earlier versions wrote a text file with the answer in its first line. A damaged answer counts
+   * as no, so the owner is asked again.
+   */
+  private static Agreement agreement(PartnerHome home, String id) {
+    String file = PreprocessingConsent.DIRECTORY + "/" + id;
+    List<String> old = home.lines(file + ".txt"); // first, because a writer deletes it last
+    String json = String.join("\n", home.lines(file + ".json"));
+    try {
+      return json.isEmpty() && !old.isEmpty()
+          ? Agreement.recover(JSON.convertValue(old.getFirst().strip(), Agreement.Answer.class))
+          : JSON.readValue(json, Agreement.class);
+    } catch (JsonProcessingException | IllegalArgumentException e) {
+      return Agreement.recover(Agreement.Answer.NO);
+    }
   }
 
   /**
@@ -150,10 +178,9 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     for (var entry : after.preprocessing().entries().entrySet()) {
       if (!entry.getValue().equals(before.preprocessing().entries().get(entry.getKey()))) {
         home.subdirectory(PreprocessingConsent.DIRECTORY);
-        home.write(
-            entry.getKey(),
-            "Your answer to this preprocessing. To take it back, write 'no' and restart.",
-            entry.getValue().lines());
+        String file = PreprocessingConsent.DIRECTORY + "/" + entry.getKey();
+        home.write(file + ".json", JSON.valueToTree(entry.getValue()).toPrettyString() + "\n");
+        var _ = home.file(file + ".txt").toFile().delete(); // if it stays, it is ignored
       }
     }
   }

@@ -1,8 +1,12 @@
 package io.coppice.consent;
 
 import io.coppice.common.PlainText;
+import io.coppice.consent.Agreement.Answer;
+import io.coppice.consent.Agreement.Preprocessing;
+import io.coppice.consent.Agreement.Purpose;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.learning.data.table.SchemaDifference;
 import io.coppice.run.LogData;
 import io.coppice.run.RunDefinition;
 import io.coppice.schemas.ContentDigest;
@@ -14,56 +18,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
  * The preprocessing that an owner has agreed to: all in a definition that says how samples become
  * inputs, such as label, classes, columns, categories and scaling. Immutable.
  *
- * @param entries by the name of their file. The agent adds those that need an answer, so that a
- *     terminal can answer for a service without reading the data
+ * @param entries by {@link #id}. The agent adds those that need an answer, so that a terminal can
+ *     answer for a service without reading the data
  */
-public record PreprocessingConsent(Map<String, Entry> entries) {
+public record PreprocessingConsent(Map<String, Agreement> entries) {
 
   static final String DIRECTORY = "readings";
-
-  enum Answer {
-    OPEN,
-    NO,
-    YES,
-    /** Covered by what {@code join} has shown. */
-    FIRST,
-    /**
-     * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
-     * runs without differential privacy need a yes for that.
-     */
-    ONLY_WITH_NOISE;
-
-    boolean isAgreement() {
-      return this != OPEN && this != NO;
-    }
-
-    boolean allows(RunDefinition run) {
-      return this == ONLY_WITH_NOISE ? run.hasDifferentialPrivacy() : isAgreement();
-    }
-  }
-
-  record Entry(Answer answer, List<String> text) {
-
-    /** A damaged answer counts as no, so the owner is asked again. */
-    static Entry parse(List<String> lines) {
-      Answer answer =
-          Stream.of(Answer.values())
-              .filter(one -> PreprocessingText.word(one).equals(lines.getFirst().strip()))
-              .findAny()
-              .orElse(Answer.NO);
-      return new Entry(answer, lines.subList(1, lines.size()));
-    }
-
-    Stream<String> lines() {
-      return Stream.concat(Stream.of(PreprocessingText.word(answer)), text.stream());
-    }
-  }
 
   /**
    * Notes a run's preprocessing as agreed or as a question. The first one that matches the schema
@@ -74,23 +41,28 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
    */
   PreprocessingConsent consider(
       RunDefinition run, ExpectedSchema schema, Optional<RunDefinition> statistics) {
+    DataSpec spec = run.dataSpec();
+    // Noisy histograms read a table as training does.
+    boolean counts = run.countsRawValues() && !run.hasDifferentialPrivacy();
+    List<SchemaDifference> differences =
+        counts ? schema.differencesOfStatistics(spec) : schema.differences(spec, true);
+    if (find(run).filter(known -> known.preprocessing().isEmpty()).isPresent()) {
+      return with(run, answer(run).orElseThrow(), differences, Optional.empty())
+          .consider(run, schema, statistics);
+    }
     if (allows(run) || isDeclined(run)) {
       return this;
     }
-    DataSpec spec = run.dataSpec();
     if (statistics.isPresent()
         && mayFollow(run, statistics.get())
-        && text(file(statistics.get())).containsAll(schema.differencesAfterStatistics(spec))) {
-      return with(run, Answer.FIRST, List.of(origin(statistics.get())));
+        && differences(statistics.get()).containsAll(schema.differencesAfterStatistics(spec))) {
+      return with(run, Answer.FIRST, List.of(), statistics.map(PreprocessingConsent::id));
     }
-    // Noisy histograms read a table as training does.
-    boolean counts = run.countsRawValues() && !run.hasDifferentialPrivacy();
-    List<String> differences =
-        counts ? schema.differencesOfStatistics(spec) : schema.differences(spec, true);
     boolean isFirst =
-        counts
-            ? agreed().isEmpty() && differences.isEmpty()
-            : isFirstOpen() && schema.differences(spec, false).isEmpty();
+        isFirstOpen()
+            && (counts
+                ? agreed().findAny().isEmpty() && differences.isEmpty()
+                : schema.differences(spec, false).isEmpty());
     // Noise protects people however a run scales the columns that the schema allows.
     boolean isCovered =
         run.hasDifferentialPrivacy()
@@ -106,10 +78,11 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
         return with(
             run,
             isFirst && differences.isEmpty() ? Answer.FIRST : Answer.ONLY_WITH_NOISE,
-            differences);
+            differences,
+            Optional.empty());
       }
     }
-    return answer(run).isPresent() ? this : with(run, Answer.OPEN, differences);
+    return answer(run).isPresent() ? this : with(run, Answer.OPEN, differences, Optional.empty());
   }
 
   /**
@@ -117,21 +90,17 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
    * to them. Only once, because a partner who helps the operator can steer their sums.
    */
   boolean mayFollow(RunDefinition run, RunDefinition statistics) {
-    Answer answer = answer(statistics).orElse(Answer.OPEN);
-    String origin = origin(statistics);
+    Answer answer =
+        find(statistics).filter(one -> !one.recovered()).map(Agreement::answer).orElse(Answer.OPEN);
+    Optional<String> origin = Optional.of(id(statistics));
     return answer(run).isEmpty()
         && (answer == Answer.YES || (answer.isAgreement() && isFirstOpen()))
-        && entries.values().stream().noneMatch(entry -> entry.text.contains(origin));
-  }
-
-  /** This line uses up a consent. It is in the new entry, so a crash cannot part the two. */
-  private static String origin(RunDefinition statistics) {
-    return "follows from " + file(statistics);
+        && entries.values().stream().noneMatch(entry -> entry.derivedFrom().equals(origin));
   }
 
   /** Whether a run's preprocessing was agreed to because of these statistics. */
   boolean follows(RunDefinition run, RunDefinition statistics) {
-    return text(file(run)).contains(origin(statistics));
+    return find(run).flatMap(Agreement::derivedFrom).equals(Optional.of(id(statistics)));
   }
 
   public boolean allows(RunDefinition run) {
@@ -153,29 +122,37 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
 
   /** What is new in a run's preprocessing, compared with the most similar agreed one. */
   public List<String> changes(RunDefinition run) {
-    String own = file(run);
-    return agreed().stream()
-        .filter(file -> !file.equals(own) && isOfCounts(file) == isOfCounts(own))
-        .map(file -> PreprocessingText.changes(text(file), text(own)))
-        .min(Comparator.comparing(List::size))
-        .orElse(text(own))
-        .stream()
-        .map(PreprocessingText::readable)
+    Preprocessing now = Preprocessing.of(run);
+    List<String> changes =
+        agreed()
+            .filter(Predicate.not(Predicate.isEqual(entries.get(id(run)))))
+            .flatMap(one -> one.preprocessing().stream())
+            .filter(before -> before.purpose() == now.purpose())
+            .map(before -> PreprocessingText.changes(Optional.of(before), now))
+            .min(Comparator.comparing(List::size))
+            .orElseGet(() -> PreprocessingText.changes(Optional.empty(), now));
+    return Stream.concat(
+            changes.stream(), differences(run).stream().map(SchemaDifference::sentence))
+        .map(PlainText::line)
         .toList();
   }
 
   /** A no to a run without differential privacy does not end a series with differential privacy. */
   PreprocessingConsent withAnswer(RunDefinition run, boolean agrees) {
-    String file = file(run);
-    return agrees || !agreed().contains(file)
-        ? with(file, new Entry(agrees ? Answer.YES : Answer.NO, text(file)))
+    return agrees || answer(run).filter(Answer::isAgreement).isEmpty()
+        ? with(
+            run,
+            agrees ? Answer.YES : Answer.NO,
+            differences(run),
+            find(run).flatMap(Agreement::derivedFrom))
         : this;
   }
 
-  /** What the owner has said in person, by file. */
-  Map<String, Entry> answered() {
-    Map<String, Entry> said = new TreeMap<>(entries);
-    said.values().removeIf(entry -> entry.answer != Answer.YES && entry.answer != Answer.NO);
+  /** What the owner has said in person, by id. */
+  Map<String, Answer> answered() {
+    Map<String, Answer> said = new TreeMap<>();
+    entries.forEach((id, entry) -> said.put(id, entry.answer()));
+    said.values().retainAll(List.of(Answer.YES, Answer.NO));
     return said;
   }
 
@@ -188,49 +165,64 @@ public record PreprocessingConsent(Map<String, Entry> entries) {
     return data;
   }
 
-  /** Runs with the same preprocessing have the same file in the partner's directory. */
+  /** The file with a run's preprocessing, relative to the partner's directory. */
   public static String file(RunDefinition run) {
+    return DIRECTORY + "/" + id(run) + ".json";
+  }
+
+  /** Equal for runs with the same preprocessing. Stored answers depend on it, so it must stay. */
+  static String id(RunDefinition run) {
+    Preprocessing own = Preprocessing.of(run);
     ByteBuffer digest =
         ContentDigest.ofValues(
             "Reading",
-            ContentDigest.of(essence(run.dataSpec())),
-            run.definition().getArchitecture().getInputShape(),
-            PreprocessingText.networkScaling(run));
-    String suffix = run.countsRawValues() ? "-" + run.algorithm().name() : "";
-    return DIRECTORY + "/" + Digests.hex(digest).substring(0, 40) + suffix + ".txt";
-  }
-
-  private static boolean isOfCounts(String file) {
-    return file.contains("-");
+            ContentDigest.of(essence(own.data())),
+            own.input(),
+            own.networkScaling().stream()
+                .map(one -> one.factors() + " x " + one.shifts())
+                .toList());
+    return Digests.hex(digest).substring(0, 40)
+        + (run.countsRawValues() ? "-" + run.algorithm().name() : "");
   }
 
   /** Whether the next preprocessing that matches the schema needs no question. */
   boolean isFirstOpen() {
-    return agreed().stream().allMatch(PreprocessingConsent::isOfCounts);
+    return entries.values().stream().noneMatch(Agreement::recovered)
+        && agreed()
+            .allMatch(
+                one ->
+                    one.preprocessing()
+                        .filter(its -> its.purpose() != Purpose.TRAINING)
+                        .isPresent());
   }
 
-  private List<String> agreed() {
-    return entries.keySet().stream()
-        .filter(file -> entries.get(file).answer.isAgreement())
-        .toList();
+  private Stream<Agreement> agreed() {
+    return entries.values().stream().filter(entry -> entry.answer().isAgreement());
+  }
+
+  private Optional<Agreement> find(RunDefinition run) {
+    return Optional.ofNullable(entries.get(id(run)));
+  }
+
+  private List<SchemaDifference> differences(RunDefinition run) {
+    return find(run).map(Agreement::differences).orElse(List.of());
   }
 
   private Optional<Answer> answer(RunDefinition run) {
-    return Optional.ofNullable(entries.get(file(run))).map(Entry::answer);
+    return find(run).map(Agreement::answer);
   }
 
-  private List<String> text(String file) {
-    return entries.containsKey(file) ? entries.get(file).text : List.of();
-  }
-
-  private PreprocessingConsent with(RunDefinition run, Answer answer, List<String> remarks) {
-    Stream<String> text = Stream.concat(PreprocessingText.of(run), remarks.stream());
-    return with(file(run), new Entry(answer, text.map(PlainText::line).toList()));
-  }
-
-  private PreprocessingConsent with(String file, Entry entry) {
-    Map<String, Entry> changed = new TreeMap<>(entries);
-    changed.put(file, entry);
+  private PreprocessingConsent with(
+      RunDefinition run,
+      Answer answer,
+      List<SchemaDifference> differences,
+      Optional<String> derivedFrom) {
+    boolean isRecovered = find(run).filter(Agreement::recovered).isPresent();
+    Map<String, Agreement> changed = new TreeMap<>(entries);
+    changed.put(
+        id(run),
+        new Agreement(
+            answer, Optional.of(Preprocessing.of(run)), differences, derivedFrom, isRecovered));
     return new PreprocessingConsent(changed);
   }
 }

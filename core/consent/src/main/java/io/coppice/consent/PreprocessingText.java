@@ -1,153 +1,140 @@
 package io.coppice.consent;
 
 import io.coppice.common.Figures;
+import io.coppice.consent.Agreement.Preprocessing;
+import io.coppice.consent.Agreement.Purpose;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.PiecewiseLinearEncoding;
 import io.coppice.learning.data.table.ExpectedSchema;
-import io.coppice.learning.nn.LayerSpec;
-import io.coppice.run.RunDefinition;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.Optional;
+import java.util.function.Function;
 
-/**
- * Describes to an owner how runs read its data. {@link PreprocessingConsent} keeps these lines with
- * the answers.
- */
+/** Words a preprocessing or a schema for its owner. No decision depends on these lines. */
 final class PreprocessingText {
 
   private static final int WIDTH = 100;
 
-  private PreprocessingText() {}
+  private final Optional<Preprocessing> before;
+  private final Preprocessing now;
+  private final List<String> changes = new ArrayList<>();
 
-  static Stream<String> of(RunDefinition run) {
-    DataSpec spec = run.dataSpec();
-    if (run.countsRawValues() && !run.hasDifferentialPrivacy()) {
-      return of(spec);
+  private PreprocessingText(Optional<Preprocessing> before, Preprocessing now) {
+    this.before = before;
+    this.now = now;
+  }
+
+  /** A line for each part that differs from an earlier preprocessing; without one, for all. */
+  static List<String> changes(Optional<Preprocessing> before, Preprocessing now) {
+    PreprocessingText text = new PreprocessingText(before, now);
+    text.addPurpose();
+    text.addLabel();
+    if (!text.countsExactly()) {
+      text.addSamples();
     }
-    List<String> lines = new ArrayList<>();
-    if (run.countsRawValues()) {
-      lines.add("statistics: histograms of all partners together, with noise");
-      lines.add("training: may take one set of knots from them, without another question");
+    text.addColumns();
+    return text.changes;
+  }
+
+  private void add(Function<Preprocessing, ?> part, String line) {
+    if (!before.map(part).equals(Optional.of(now).map(part))) {
+      changes.add(line);
     }
-    lines.add(
-        "label"
-            + spec.label().map(name -> " " + name).orElse("")
-            + ": "
-            + spec.target()
-                .map(target -> numbers(target.mean(), target.deviation()))
-                .orElse(words("classes", spec.classes())));
-    lines.add("share of other classes: at most " + spec.leftOut());
-    List<Integer> input = run.definition().getArchitecture().getInputShape();
-    lines.add(
-        spec.columns().isEmpty()
-            ? "size of a sample: " + input
-            : "rows per sample: " + input.getLast());
-    spec.pictures().ifPresent(format -> lines.add("pictures: " + word(format.fit())));
+  }
+
+  private boolean countsExactly() {
+    return now.purpose() == Purpose.EXACT_STATISTICS;
+  }
+
+  private void addPurpose() {
+    if (before.isPresent() || now.purpose() == Purpose.TRAINING) {
+      return;
+    }
+    if (countsExactly()) {
+      changes.add(
+          "statistics: how often values occur at all partners together, in groups of five people");
+      changes.add("noise: none, so no epsilon covers these counts and frequent categories");
+    } else {
+      changes.add("statistics: histograms of all partners together, with noise");
+    }
+    changes.add(
+        "training: one run may derive its preprocessing from them, without another question");
+  }
+
+  private void addLabel() {
+    DataSpec spec = now.data();
+    String values =
+        spec.target()
+            .map(target -> countsExactly() ? "numbers" : numbers(target.mean(), target.deviation()))
+            .orElse(words("classes", spec.classes()));
+    add(
+        one -> List.of(one.data().label(), one.data().classes(), one.data().target()),
+        "label" + spec.label().map(name -> " " + name).orElse("") + ": " + values);
+  }
+
+  private void addSamples() {
+    DataSpec spec = now.data();
+    add(one -> one.data().leftOut(), "share of other classes: at most " + spec.leftOut());
+    if (spec.columns().isEmpty()) {
+      add(Preprocessing::input, "size of a sample: " + now.input());
+      add(
+          one -> one.data().pictures().orElse(null),
+          "pictures: " + spec.imageFit().name().toLowerCase(Locale.ROOT));
+    } else {
+      add(one -> one.input().getLast(), "rows per sample: " + now.input().getLast());
+    }
     if (!spec.means().isEmpty()) {
-      lines.add("scaling of all inputs: " + numbers(spec.means(), spec.deviations()));
+      add(
+          one -> List.of(one.data().means(), one.data().deviations()),
+          "scaling of all inputs: " + numbers(spec.means(), spec.deviations()));
     }
-    networkScaling(run).forEach(scaling -> lines.add("scaled by the network: " + scaling));
-    if (!spec.columns().isEmpty()) {
-      lines.add(words("columns", spec.columns().stream().map(Feature::name).toList()));
-    }
-    for (Feature column : spec.columns()) {
-      lines.add(
-          "column "
-              + column.name()
-              + ": "
-              + switch (column) {
-                case Feature.Number number ->
-                    numbers(number.mean(), number.deviation())
-                        + (number.fill().isPresent() ? ", gaps as " + number.filling() : "")
-                        + number.ramps().map(PreprocessingText::ramps).orElse("");
-                case Feature.Category category -> words("words", category.values());
-              });
-    }
-    return lines.stream();
-  }
-
-  /** A network from a file may scale its input itself. */
-  static List<String> networkScaling(RunDefinition run) {
-    try {
-      return run.architecture().stack().layers().stream()
-          .takeWhile(LayerSpec.Scaling.class::isInstance)
-          .map(LayerSpec.Scaling.class::cast)
-          .map(scaling -> scaling.factors() + " x + " + scaling.shifts())
-          .toList();
-    } catch (IllegalArgumentException e) {
-      return List.of(); // the agent refuses a network that it cannot compute
+    if (!now.networkScaling().equals(before.map(Preprocessing::networkScaling).orElse(List.of()))) {
+      changes.add(
+          "scaled by the network: "
+              + now.networkScaling().stream()
+                  .map(one -> one.factors() + " x + " + one.shifts())
+                  .toList());
     }
   }
 
-  /** Nobody reads 32 knots. The hash only shows which column has changed. */
+  private void addColumns() {
+    List<Feature> earlier = before.map(one -> one.data().columns()).orElse(List.of());
+    List<String> names = now.data().columns().stream().map(Feature::name).toList();
+    List<String> gone = new ArrayList<>(earlier.stream().map(Feature::name).toList());
+    if (!names.equals(gone)) {
+      changes.add(words("columns", names));
+    }
+    now.data().columns().stream()
+        .filter(column -> !earlier.contains(column))
+        .forEach(column -> changes.add("column " + column.name() + ": " + encoding(column)));
+    gone.removeAll(names);
+    if (!gone.isEmpty()) {
+      changes.add("no longer read: " + String.join(", ", gone));
+    }
+  }
+
+  private String encoding(Feature column) {
+    return switch (column) {
+      case Feature.Number _ when countsExactly() -> "numbers";
+      case Feature.Number number ->
+          numbers(number.mean(), number.deviation())
+              + (number.fill().isPresent() ? ", missing values as " + number.filling() : "")
+              + number.ramps().map(PreprocessingText::ramps).orElse("");
+      case Feature.Category category ->
+          countsExactly() ? "categories and numbers" : words("categories", category.values());
+    };
+  }
+
   private static String ramps(PiecewiseLinearEncoding ramps) {
-    return ", as %d ramps from %s to %s%s (%08x)"
+    return ", as %d piecewise-linear inputs from %s to %s%s"
         .formatted(
             ramps.means().size(),
             ramps.knots().getFirst(),
             ramps.knots().getLast(),
-            ramps.marksMissing() ? " and a mark if missing" : "",
-            List.of(ramps.knots(), ramps.means(), ramps.deviation()).hashCode());
-  }
-
-  private static Stream<String> of(DataSpec counted) {
-    return Stream.concat(
-        Stream.of(
-            "statistics: how often values occur at all partners together, in groups of five people",
-            "noise: none, so no epsilon covers these counts and frequent words",
-            "training: may take one set of words and knots from them, without another question",
-            "label "
-                + counted.label().orElse("")
-                + ": "
-                + (counted.target().isPresent() ? "numbers" : words("classes", counted.classes()))),
-        counted.columns().stream()
-            .map(
-                column ->
-                    "column "
-                        + column.name()
-                        + (column instanceof Feature.Number
-                            ? ": numbers"
-                            : ": words and numbers")));
-  }
-
-  static List<String> changes(List<String> before, List<String> now) {
-    Set<String> subjects = now.stream().map(line -> line.split(":")[0]).collect(Collectors.toSet());
-    List<String> gone =
-        before.stream()
-            .filter(line -> line.contains(":"))
-            .map(line -> line.split(":")[0])
-            .filter(subject -> !subjects.contains(subject))
-            .toList();
-    List<String> changes = new ArrayList<>(now);
-    changes.removeAll(Set.copyOf(before));
-    if (!gone.isEmpty()) {
-      changes.add("no longer: " + String.join(", ", gone));
-    }
-    return changes;
-  }
-
-  /**
-   * A line in the words that people know. The stored lines keep theirs, because they are compared
-   * with those of earlier answers.
-   */
-  static String readable(String line) {
-    return line.replaceFirst("^(column .*?: [\\d,]+) words \\(", "$1 categories (")
-        .replaceFirst("^(column .*: )words and numbers$", "$1categories and numbers")
-        .replaceFirst("^(noise: .*) frequent words$", "$1 frequent categories")
-        .replaceFirst(
-            "^training: .* knots from them, .*",
-            "training: one run may derive its preprocessing from them, without another question")
-        .replaceFirst("^(column .*?: numbers .*), gaps as ", "$1, missing values as ")
-        .replaceFirst("^(column .*?: numbers .*, as \\d+) ramps ", "$1 piecewise-linear inputs ");
-  }
-
-  static String word(Enum<?> value) {
-    return value.name().toLowerCase(Locale.ROOT);
+            ramps.marksMissing() ? " and a mark if missing" : "");
   }
 
   private static String numbers(Object mean, Object deviation) {

@@ -76,7 +76,7 @@ public record RunConsent(Map<String, Entry> entries) {
 
   /**
    * @param day by the partner's own clock
-   * @param preprocessing its file, which tells the models of a partner apart
+   * @param preprocessing its id, which tells the models of a partner apart
    * @param concerns all that could matter; the owner's terms decide which do
    * @param details the run's {@link Recipe#deviations}; with noise, its {@link TimingRisks} or the
    *     limit that it needs
@@ -144,7 +144,7 @@ public record RunConsent(Map<String, Entry> entries) {
   private static Set<Concern> concerns(
       RunDefinition run, RunFacts.Data facts, List<String> deviations, List<Entry> allowed) {
     Kind kind = Kind.of(run);
-    String preprocessing = PreprocessingConsent.file(run);
+    String preprocessing = PreprocessingConsent.id(run);
     Set<Concern> concerns = EnumSet.of(Concern.NO_NOISE);
     boolean isAgreedRecipe =
         kind == Kind.CONTINUED
@@ -221,7 +221,7 @@ public record RunConsent(Map<String, Entry> entries) {
 
   private static Entry question(
       RunDefinition run, LocalDate day, Set<Concern> concerns, List<String> details) {
-    String preprocessing = PreprocessingConsent.file(run);
+    String preprocessing = PreprocessingConsent.id(run);
     return new Entry(Answer.OPEN, run.id(), Kind.of(run), day, preprocessing, concerns, details);
   }
 
@@ -339,7 +339,7 @@ public record RunConsent(Map<String, Entry> entries) {
               fields.get(1),
               Kind.valueOf(fields.get(2)),
               LocalDate.parse(fields.get(3)),
-              fields.get(5),
+              fields.get(5).replaceAll(".*/|\\.txt", ""), // earlier versions named its file
               concerns,
               new ArrayList<>(fields.subList(7, fields.size()))));
     }

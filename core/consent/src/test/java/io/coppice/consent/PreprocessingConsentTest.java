@@ -4,8 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.learning.data.DataFormatException;
+import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
+import io.coppice.learning.data.ImageFit;
+import io.coppice.learning.data.ImageFormat;
+import io.coppice.learning.data.PixelScaling;
+import io.coppice.learning.data.table.SchemaDifference;
 import io.coppice.learning.model.Mask;
+import io.coppice.learning.nn.LayerSpec;
 import io.coppice.learning.statistics.StatisticsQuery;
 import io.coppice.learning.training.ClippedGradientSum;
 import io.coppice.learning.training.LocalTrainer;
@@ -24,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -429,5 +436,75 @@ class PreprocessingConsentTest {
             line ->
                 line.contains(
                     "treated as 'other': nurse (30). If they mean one of Clerk, cook, write 'words: {work: {nurse: WORD}}'"));
+  }
+
+  /** The name that commit c3ff7bd9 gives to the file of {@link #USUAL}. */
+  private static final String OLD_FILE = "readings/a6619d8f7523d9c3528889589dce29eda8f37b9b.txt";
+
+  @ParameterizedTest
+  @CsvSource({
+    "first, joins",
+    "yes, joins",
+    "no, CONSENT",
+    "open, UNANSWERED",
+    "only_with_noise, UNANSWERED",
+    "garbage, CONSENT"
+  })
+  void anOldAnswerStaysAndLeavesNoFirstDay(String old, String answer) throws IOException {
+    home("a").subdirectory("readings");
+    home("a").write(OLD_FILE, "Your answer.", Stream.of(old, "any words"));
+    Site site = partner("a", rows(100, 30));
+
+    assertThat(answer(site, run(withMean(51)))).isEqualTo("UNANSWERED");
+    assertThat(answer(site, run(USUAL))).isEqualTo(answer);
+    assertThat(home("a").file(OLD_FILE)).doesNotExist();
+    assertThat(answer(site, run(USUAL))).as("from JSON").isEqualTo(answer);
+    assertThat(answer(site, run(withMean(52)))).isEqualTo("UNANSWERED");
+  }
+
+  @Test
+  void anOldYesToStatisticsMayBeUsedUp() throws IOException {
+    home("a").subdirectory("readings");
+    home("a").write(PreprocessingConsent.file(statistics()).replace(".json", ".txt"), "yes");
+    assertThat(steered(counted(rows(100, 30)), USUAL)).isEqualTo("UNANSWERED");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"first, no", "answer, x", "columns, x"})
+  void aWithdrawnOrDamagedAnswerIsANo(String word, String edited) throws IOException {
+    Site site = partner("a", rows(100, 30));
+    assertThat(answer(site, run(USUAL))).isEqualTo("joins");
+    Path file = home("a").file(PreprocessingConsent.file(run(USUAL)));
+    Files.writeString(file, Files.readString(file).replace(word, edited));
+    assertThat(answer(site, run(USUAL))).isEqualTo("CONSENT");
+  }
+
+  @Test
+  void anAgreementAboutPhotosSurvivesARestart() {
+    DataSpec photos =
+        DataSpec.numbered(2)
+            .scaledBy(PixelScaling.IMAGENET)
+            .with(new ImageFormat(List.of(32, 48), ImageFormat.Colours.RGB, ImageFit.PAD));
+    var preprocessing =
+        new Agreement.Preprocessing(
+            Agreement.Purpose.TRAINING,
+            photos,
+            List.of(3, 32, 48),
+            List.of(new LayerSpec.Scaling(List.of(0.1f), List.of(-0.3f))));
+    var consent =
+        new PreprocessingConsent(
+            Map.of(
+                "ab",
+                new Agreement(
+                    Agreement.Answer.YES,
+                    Optional.of(preprocessing),
+                    List.of(new SchemaDifference.FewColumns(1)),
+                    Optional.of("cd"),
+                    false)));
+    ConsentStore store =
+        new ConsentStore(() -> Terms.TRIAL, Optional.of(home("a")), Optional.empty());
+
+    store.write(store.read(), store.read().with(consent));
+    assertThat(store.read().preprocessing()).isEqualTo(consent);
   }
 }

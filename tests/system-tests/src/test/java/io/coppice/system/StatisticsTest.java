@@ -79,7 +79,8 @@ class StatisticsTest extends CoalitionStory {
       assertThat(joins.get(hospital).output()).doesNotContain(QUESTION);
       assertThat(homeOf(hospital).file("readings").toFile().listFiles())
           .as("the consent to a preprocessing that the partner has recomputed from the statistics")
-          .anySatisfy(file -> assertThat(file).content().contains("follows from "));
+          .anySatisfy(
+              file -> assertThat(file).content().containsPattern("derivedFrom.*-statistics"));
     }
     write(north.file("patients.csv"), HEAD, more); // just before the run
     assertThat(train("--run grown")).contains("400 rows");

@@ -11,6 +11,7 @@ import io.coppice.learning.data.Proposal;
 import io.coppice.learning.data.source.Datasets;
 import io.coppice.learning.data.source.Split;
 import io.coppice.learning.data.table.ExpectedSchema;
+import io.coppice.learning.data.table.SchemaDifference;
 import io.coppice.learning.data.table.ValueGroup;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -286,9 +287,7 @@ class StatisticsQueryTest {
         .hasMessageContaining("no column xx");
     assertThat(schema.differencesOfStatistics(asked)).isEmpty();
     assertThat(schema.differencesOfStatistics(asking(words("work"), words("date_of_death"))))
-        .singleElement()
-        .asString()
-        .contains("reads only 0");
+        .containsExactly(new SchemaDifference.FewColumns(0));
     assertThat(ValueGroup.leftOut(second, asked, true))
         .satisfiesExactly(
             absent -> assertThat(absent.text()).contains("You lack", "'missing: [work]'"),

@@ -1,12 +1,10 @@
 package io.coppice.learning.data.table;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.learning.data.DataFormatException;
 import io.coppice.learning.data.DataSpec;
 import io.coppice.learning.data.Dataset;
 import io.coppice.learning.data.Feature;
 import io.coppice.learning.data.Labels;
-import io.coppice.learning.data.Notes;
 import io.coppice.learning.data.RareValueSuppression;
 import io.coppice.learning.data.Vocabulary;
 import java.util.ArrayList;
@@ -182,29 +180,31 @@ public final class ExpectedSchema {
   }
 
   /**
-   * How a definition reads the data in another way, in sentences; none if it matches. It may read
-   * fewer columns, and know more classes.
+   * How a definition reads the data in another way; nothing if it matches. It may read fewer
+   * columns, and know more classes.
    *
    * @param isStrict whether classes and the number of columns count. Not under differential
    *     privacy, because one record can make a class frequent
    */
-  public List<String> differences(DataSpec spec, boolean isStrict) {
+  public List<SchemaDifference> differences(DataSpec spec, boolean isStrict) {
     return differences(spec, isStrict, isStrict, true);
   }
 
-  private List<String> differences(
+  private List<SchemaDifference> differences(
       DataSpec spec, boolean isStrict, boolean setsClasses, boolean setsWords) {
-    Notes found = new Notes();
+    List<SchemaDifference> found = new ArrayList<>();
     Optional<Column> named = spec.label().flatMap(this::find).or(() -> label);
     if (named.isPresent() && label.isPresent() && !named.equals(label)) {
-      found.add("Its label is %s, not %s.", named.get().name(), label.get().name());
+      found.add(new SchemaDifference.OtherLabel(named.get().name(), label.get().name()));
     } else if (named.isPresent() && (label.isEmpty() || spec.target().isPresent())) {
       compare(named.get(), spec.target().isPresent(), found);
     }
     if (setsClasses && spec.target().isEmpty()) {
       List<String> lacking = new ArrayList<>(named.map(words::get).orElse(classes));
       lacking.removeIf(new Vocabulary(spec.classes())::contains);
-      found.addIf(!lacking.isEmpty(), "It leaves out your class %s.", DataSpec.listed(lacking));
+      if (!lacking.isEmpty()) {
+        found.add(new SchemaDifference.MissingClasses(lacking));
+      }
     }
     // Statistics count absent and unread columns as missing.
     List<Feature> read =
@@ -227,20 +227,19 @@ public final class ExpectedSchema {
             .map(kinds::get)
             .filter(kind -> kind == Kind.NUMBERS || kind == Kind.WORDS)
             .count();
-    found.addIf(
-        isStrict && 2 * read.size() < readable,
-        "It reads only %d of your columns. The fewer they are, the easier a sum shows who has a known combination.",
-        read.size());
-    return found.list().stream().map(Diagnostic::text).toList();
+    if (isStrict && 2 * read.size() < readable) {
+      found.add(new SchemaDifference.FewColumns(read.size()));
+    }
+    return found;
   }
 
   /** The same for statistics, whose sums will tell the classes, and which columns have words. */
-  public List<String> differencesOfStatistics(DataSpec spec) {
+  public List<SchemaDifference> differencesOfStatistics(DataSpec spec) {
     return differences(spec, true, false, false);
   }
 
   /** The same after statistics. They may find that numbers are words, such as postal codes. */
-  public List<String> differencesAfterStatistics(DataSpec spec) {
+  public List<SchemaDifference> differencesAfterStatistics(DataSpec spec) {
     return differences(spec, true, true, false);
   }
 
@@ -248,15 +247,15 @@ public final class ExpectedSchema {
     return table.flatMap(own -> own.find(name));
   }
 
-  private void compare(Column column, boolean asNumber, Notes found) {
+  private void compare(Column column, boolean asNumber, List<SchemaDifference> found) {
     Kind kind = kinds.get(column);
-    found.addIf(kind == Kind.UNREAD, "It reads %s (%s).", column.name(), column.role().reason);
-    found.addIf(
-        kind == Kind.NUMBERS && !asNumber,
-        "It reads the numbers of %s as categories.",
-        column.name());
-    found.addIf(
-        kind == Kind.WORDS && asNumber, "It reads the categories of %s as numbers.", column.name());
+    if (kind == Kind.UNREAD) {
+      found.add(new SchemaDifference.UnreadColumn(column.name(), column.role()));
+    } else if (kind == Kind.NUMBERS && !asNumber) {
+      found.add(new SchemaDifference.NumbersAsCategories(column.name()));
+    } else if (kind == Kind.WORDS && asNumber) {
+      found.add(new SchemaDifference.CategoriesAsNumbers(column.name()));
+    }
   }
 
   /**

@@ -1,0 +1,93 @@
+package io.coppice.consent;
+
+import io.coppice.learning.data.DataSpec;
+import io.coppice.learning.data.table.SchemaDifference;
+import io.coppice.learning.nn.LayerSpec;
+import io.coppice.run.RunDefinition;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * An owner's answer to one preprocessing, as it is stored in JSON.
+ *
+ * @param preprocessing empty if only the answer was recovered, until a run has it again
+ * @param differences from the owner's schema, when the question came up
+ * @param derivedFrom the id of the statistics whose consent this one has used up
+ * @param recovered whether the answer is from a damaged file, or one of an earlier version. What it
+ *     has covered is unknown, so it spares no other question
+ */
+record Agreement(
+    Answer answer,
+    Optional<Preprocessing> preprocessing,
+    List<SchemaDifference> differences,
+    Optional<String> derivedFrom,
+    boolean recovered) {
+
+  enum Answer {
+    OPEN,
+    NO,
+    YES,
+    /** Covered by what {@code join} has shown. */
+    FIRST,
+    /**
+     * It matches the schema, but is not the first, or lacks a frequent class or most columns. Only
+     * runs without differential privacy need a yes for that.
+     */
+    ONLY_WITH_NOISE;
+
+    boolean isAgreement() {
+      return this != OPEN && this != NO;
+    }
+
+    boolean allows(RunDefinition run) {
+      return this == ONLY_WITH_NOISE ? run.hasDifferentialPrivacy() : isAgreement();
+    }
+  }
+
+  enum Purpose {
+    TRAINING,
+    EXACT_STATISTICS,
+    NOISY_STATISTICS
+  }
+
+  /**
+   * How a run turns samples into inputs.
+   *
+   * @param input channels, height and width of a sample
+   * @param networkScaling the first layers of a network from a file, if they scale its input
+   */
+  record Preprocessing(
+      Purpose purpose, DataSpec data, List<Integer> input, List<LayerSpec.Scaling> networkScaling) {
+
+    static Preprocessing of(RunDefinition run) {
+      Purpose statistics =
+          run.hasDifferentialPrivacy() ? Purpose.NOISY_STATISTICS : Purpose.EXACT_STATISTICS;
+      return new Preprocessing(
+          run.countsRawValues() ? statistics : Purpose.TRAINING,
+          run.dataSpec(),
+          List.copyOf(run.definition().getArchitecture().getInputShape()),
+          scaling(run));
+    }
+
+    private static List<LayerSpec.Scaling> scaling(RunDefinition run) {
+      try {
+        return run.architecture().stack().layers().stream()
+            .takeWhile(LayerSpec.Scaling.class::isInstance)
+            .map(LayerSpec.Scaling.class::cast)
+            .toList();
+      } catch (IllegalArgumentException e) {
+        return List.of(); // the agent refuses a network that it cannot compute
+      }
+    }
+  }
+
+  Agreement {
+    Objects.requireNonNull(answer);
+    differences = List.copyOf(differences);
+  }
+
+  static Agreement recover(Answer answer) {
+    return new Agreement(answer, Optional.empty(), List.of(), Optional.empty(), true);
+  }
+}
