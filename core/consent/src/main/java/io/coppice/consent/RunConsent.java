@@ -238,9 +238,9 @@ public record RunConsent(Map<String, Entry> entries) {
     return entry(run).map(Entry::details).orElse(List.of());
   }
 
-  /** Whether the owner has said yes to this very run. */
+  /** Whether the owner has said yes to this very run. With noise, a yes covers only training. */
   public boolean isApproved(RunDefinition run) {
-    return answer(run).equals(Optional.of(Answer.YES));
+    return !run.hasDifferentialPrivacy() && answer(run).equals(Optional.of(Answer.YES));
   }
 
   boolean allows(RunDefinition run) {

@@ -218,6 +218,7 @@ class RunConsentTest {
     assertThat(clinic.decide(slow).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.CONSENT);
     agree(slow);
+    assertThat(clinic.consent().state().runs().isApproved(slow)).as("its model").isFalse();
   }
 
   @Test

@@ -23,8 +23,8 @@ import java.util.stream.Stream;
  * hold, and the owner must have agreed to each of its runs on the way. Thread-safe.
  */
 /*
- * Taking part is another decision: an owner may agree to train
- * from weights with a backdoor. No test on their data would find it.
+ * Taking part is another decision: an owner may agree to train from weights with a backdoor.
+ * No test on their data would find it.
  */
 public record Provenance(PartnerHome home, EventLog log) {
 
