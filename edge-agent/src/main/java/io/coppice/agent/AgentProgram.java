@@ -138,6 +138,7 @@ public final class AgentProgram extends Program {
         !isRequired,
         Terms.Weights.VERIFIED,
         allowsAnySettings,
+        consent.allowsValidation(),
         definition,
         Math.max(samples, DisclosureLimits.MIN_SAMPLES),
         Optional.of(limit),

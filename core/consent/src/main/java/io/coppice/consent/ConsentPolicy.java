@@ -259,6 +259,9 @@ public final class ConsentPolicy {
 
   /** Stores the answer about a run. Without noise, a yes also covers its preprocessing. */
   public void rememberRun(RunDefinition run, boolean agrees) {
+    if (agrees && run.isSteered()) {
+      home().ifPresent(own -> own.remember(PartnerHome.VALIDATION, true));
+    }
     change(
         state -> {
           ConsentState answered = state.with(state.runs().withAnswer(run, agrees));

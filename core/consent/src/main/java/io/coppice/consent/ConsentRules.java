@@ -15,6 +15,7 @@ import io.coppice.run.privacy.GaussianAccountant;
 import io.coppice.run.relay.NoiseTerms;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.validation.Steering;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -258,7 +259,22 @@ public final class ConsentRules {
     }
     return (checksLink() ? link(start) : foreignWeights())
         .or(() -> DefinitionValidator.refusal(run.definition()).flatMap(this::decline))
-        .or(this::samplesPerRound);
+        .or(this::samplesPerRound)
+        .or(this::fixedValidation);
+  }
+
+  /** An owner who can be asked decides about it with the recipe. */
+  private Optional<ConsentDecision> fixedValidation() {
+    return refuseIf(
+        run.isSteered()
+            && !isAsked()
+            && !terms.allowsOpenRuns()
+            && !terms.allowsValidation()
+            && terms.definition().isEmpty(),
+        AbsenceReason.CONSENT,
+        "Run %s has no noise, publishes sums of validation errors, and by default has %s. Allow such runs with --allow-validation.",
+        run.id(),
+        Steering.LIMITS);
   }
 
   /** Whether the decision depends on {@link RunFacts.Start}, which takes a whole audit to find. */

@@ -7,11 +7,19 @@ import java.util.Locale;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** Which definition the owner of an agent or keeper has agreed to. */
+/** Which definitions the owner of an agent or keeper has agreed to. */
 public final class DefinitionOption {
 
   @Option(names = "--definition", paramLabel = "DIGEST")
   private String definition;
+
+  @Option(names = "--allow-validation")
+  private boolean allowsValidation;
+
+  /** See {@link Terms#allowsValidation}. */
+  public boolean allowsValidation() {
+    return allowsValidation;
+  }
 
   /**
    * The first digits of its digest; empty if the owner has named none.

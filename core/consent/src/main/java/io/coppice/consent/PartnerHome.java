@@ -49,6 +49,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The question whether the operator may choose the settings of runs without noise. */
   public static final String ANY_RECIPE = "any-recipe";
 
+  /** The question whether runs on tables may validate, grow, and take large steps. */
+  public static final String VALIDATION = "validation";
+
   /** The question whether runs need differential privacy. */
   private static final String NOISE = "noise";
 
@@ -196,7 +199,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   Terms terms(boolean allowsOpenRuns) {
     Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
     boolean trustsRecipes = answer(ANY_RECIPE).orElse(false);
-    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit());
+    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit())
+        .allowingValidation(answer(VALIDATION).orElse(false));
   }
 
   /** Whether the operator may bring weights, and choose settings, without a question. */

@@ -40,6 +40,10 @@ public record RunConsent(Map<String, Entry> entries) {
     NO_NOISE,
     /** It has other settings than Coppice's defaults. */
     SETTINGS,
+    /**
+     * It sums validation errors and may grow, and the owner's consent is older than that recipe.
+     */
+    VALIDATION,
     /** It starts from weights that only the operator vouches for. */
     WEIGHTS,
     /** An earlier run has started from fresh weights, too. Such first rounds reveal the most. */
@@ -101,6 +105,7 @@ public record RunConsent(Map<String, Entry> entries) {
     boolean counts(Concern concern, Terms terms) {
       return switch (concern) {
         case NO_NOISE -> terms.requiresNoise();
+        case VALIDATION -> !terms.allowsValidation();
         case WEIGHTS -> terms.weights() == Terms.Weights.VERIFIED;
         case SETTINGS, FRESH_START, BURST -> !terms.trustsRecipes();
         case BUDGET ->
@@ -127,6 +132,9 @@ public record RunConsent(Map<String, Entry> entries) {
             .toList();
     List<String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
+    if (run.isSteered() && !terms.allowsValidation()) {
+      concerns.add(Concern.VALIDATION);
+    }
     // A yes to statistics is a yes to one training after them.
     boolean isAnnounced =
         Kind.of(run) == Kind.FRESH

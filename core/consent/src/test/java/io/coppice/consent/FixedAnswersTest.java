@@ -39,6 +39,7 @@ class FixedAnswersTest {
   private Terms.Peers peers = Terms.Listed.of(partners.known(), 3, List.of());
   private boolean allowsOpenRuns;
   private Optional<String> definition = Optional.empty();
+  private boolean allowsValidation = true;
   private boolean trustsRecipes = true;
   private int samples = 50;
   private Optional<List<String>> countingRuns = Optional.empty();
@@ -63,6 +64,7 @@ class FixedAnswersTest {
             allowsOpenRuns,
             Terms.Weights.VERIFIED,
             trustsRecipes,
+            allowsValidation,
             definition,
             samples,
             Optional.of(Budget.Limit.NONE),

@@ -101,6 +101,7 @@ final class Questions {
         throw UserError.failed("Without your consent, nothing happens. No data were sent.");
       }
       agree(partners, former);
+      home.remember(PartnerHome.VALIDATION, !hasTrainer);
       home.remember(PartnerHome.CONSENT, true);
     }
     if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {

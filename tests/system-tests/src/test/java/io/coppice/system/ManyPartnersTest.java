@@ -96,6 +96,7 @@ class ManyPartnersTest {
     }
     for (Member member : members) {
       Files.writeString(member.home.file("sets.txt"), set);
+      member.home.remember(PartnerHome.VALIDATION, true);
       member.home.remember(PartnerHome.CONSENT, true);
       member.home.remember(PartnerHome.ANY_RECIPE, true); // the runs are short
       member.home.rememberNoise(false);

@@ -5,6 +5,7 @@ import io.coppice.learning.data.Notation;
 import io.coppice.partner.Approver;
 import io.coppice.partner.Question;
 import io.coppice.run.privacy.GaussianAccountant;
+import io.coppice.run.validation.Steering;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -84,6 +85,10 @@ public final class TerminalApprover implements Approver {
               + ".\n    With a wide network or a large batch, one sum can show most rows. Ask the operator why.";
       case WEIGHTS ->
           "The operator supplies its initial weights. Crafted ones can make a sum show single samples.";
+      case VALIDATION ->
+          "Your earlier consent does not cover its recipe, which by default has\n    "
+              + Steering.LIMITS
+              + ".\n    It also sums the model's error on rows that you hold out. A yes allows this recipe from now on.";
       case FRESH_START ->
           "It starts from fresh weights again. Each such start reveals more about the same data.";
       case BURST ->
@@ -162,6 +167,9 @@ public final class TerminalApprover implements Approver {
     out.printf("%nWhich runs you join without being asked%n");
     out.println("  * With differential privacy: " + runsWithNoise(first.limit()));
     out.println("  * Without it: " + runsWithoutNoise(first));
+    if (!first.hasTrainer()) {
+      out.println("    A table's defaults are " + Steering.LIMITS + ".");
+    }
     out.print(
         """
 

@@ -19,6 +19,16 @@ import java.util.stream.Stream;
  */
 public record Steering(int width, double rate, Validity validity, Optional<ValidationSums> sums) {
 
+  // What owners agree to. A run beyond these limits needs a yes of its own.
+  public static final int MAX_WIDTH = 128;
+  public static final double MAX_LEARNING_RATE = 0.5;
+  public static final int MAX_ROUNDS = 50;
+
+  /** Those limits for people. */
+  public static final String LIMITS =
+      "up to %d neurons per layer, a learning rate of up to %s, and up to %d rounds"
+          .formatted(MAX_WIDTH, MAX_LEARNING_RATE, MAX_ROUNDS);
+
   /** The width may change in this share of the rounds. The rest is for settling. */
   private static final double SIZING_SHARE = 0.6;
 
